@@ -32,7 +32,7 @@ echo ready
 cat
 :"""
 PROGRAMS = {"madkv-server": "server", "madkv-manager": "manager", "madkv-admin": "tools/admin",
-            "madkv-monitor": "tools/monitor", "madkv-addresses": "tools/hosts"}
+            "madkv-monitor": "tools/monitor", "madkv-addresses": "tools/hosts", "madkv-inspect": "tools/inspect"}
 
 
 def built_tree(path, source=local.ROOT, build=None):
@@ -43,7 +43,7 @@ def built_tree(path, source=local.ROOT, build=None):
     write(os.path.join(path, "tools", "build"), "#!/bin/sh\n")
     for name, folder in PROGRAMS.items():
         os.makedirs(os.path.join(path, ".build", "rel", folder))
-        os.symlink(local.program_path(name, None if name == "madkv-addresses" else build),
+        os.symlink(local.program_path(name, None if name in ("madkv-addresses", "madkv-inspect") else build),
                    os.path.join(path, ".build", "rel", folder, name))
     return path
 

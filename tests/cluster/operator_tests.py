@@ -10,7 +10,7 @@ import pytest
 from harness import EXIT_FAILED, EXIT_USAGE, in_own_network, run
 from machines import Machines
 from lab import cluster as local
-from lab.checks import Place, at_work, require
+from lab.checks import Place, at_work, require, wait_until
 from lab.processes import execute
 
 
@@ -50,9 +50,9 @@ def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> Non
         lease("take", "ann@laptop")
         with at_work(lambda: lease("take", "ann@laptop"), 1):
             said = machines.run("apply", "--yes", status=EXIT_FAILED)
-        require("another apply is at work, by ann@laptop" in said and machines.nodes_on("b") == 0, said)
+        require("another command is at work, by ann@laptop" in said and machines.nodes_on("b") == 0, said)
         said = machines.run("apply", "--yes")
-        require("if that apply was killed" in said and "Done: " in said, said)
+        require("if that command was killed" in said and "Done: " in said, said)
 
         machines.file = first
         said = machines.run("apply", "--dry_run")
@@ -60,3 +60,47 @@ def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> Non
         machines.file = second
         machines.describe("a", 1, "a")
         require("another file" not in machines.run("apply", "--dry_run"), "it warns of its own earlier file")
+
+
+@pytest.mark.slow
+@in_own_network
+def test_each_changing_command_needs_the_lease_while_the_managers_can_give_it(place: Place) -> None:
+    with Machines(place, "a") as machines:
+        def admin(*words: str) -> None:
+            run("madkv-admin", [*words, "--key_file", place.path("keys/admin.key"), "--manager_addrs",
+                                machines.manager_addrs("a")]).succeeded()
+        machines.apply("a", 1, "a")
+        admin("keys", "add", place.path("keys"), "app", "write")
+        machines.run("stop", "s0.0", "--force")
+        admin("lease", "take", "ann@laptop")
+        with at_work(lambda: admin("lease", "take", "ann@laptop"), 1):
+            for command, *words in (["apply", "--yes"], ["start"], ["start", "s0.0"], ["restart", "m.0"], ["keys"],
+                                    ["stop"], ["stop", "m.0", "--force"]):
+                require("by ann@laptop" in machines.run(command, *words, status=EXIT_FAILED), f"{command} went on")
+                done = execute([*machines.command, command, machines.file, *words],
+                               env={"MADKV_KEY_FILE": place.path("keys/app.key")})
+                require(done.status == EXIT_FAILED and "an admin's key" in done.stderr, f"{command}: {done.stderr}")
+        require(machines.nodes_on("a") == 1, "a node was started or stopped")
+        admin("lease", "free", "ann@laptop")
+        for command in ("stop", "keys", "start"):
+            machines.run(command)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("managers", ["a", "abd"])
+@in_own_network
+def test_advised_rebuild_works_after_nodes_have_started_on_empty_disks(place: Place, managers: str) -> None:
+    with Machines(place, "abcd") as machines:
+        machines.apply("abc", 1, managers)
+        lines = [line for line in machines.shell("a", "ps -eww -o args").splitlines() if "--backer_path" in line]
+        machines.run("stop", "m.0", "s0.0", "--force")
+        machines.lose("d")
+        for line in lines:   # as an init system does
+            directory = re.search(r"--backer_path (\S+)", line)[1]
+            machines.shell("a", f"rm -r {directory}; setsid {line} </dev/null >{directory}.log 2>&1 &")
+        for name, words in (("m.0", "holds no cluster|lost its disk"), ("s0.0", "waiting for the managers")):
+            wait_until(words, lambda name=name, words=words: re.search(
+                words, machines.shell("a", f"cat {place.path('disk')}/backer.{name}.log")))
+        machines.describe("abc", 1, managers.replace("d", "c"))
+        require("--rebuild`" in (said := machines.run("apply", "--yes", status=EXIT_FAILED)), said)
+        require("the disks of s0.0 are lost" in (said := machines.run("apply", "--yes", "--rebuild")), said)

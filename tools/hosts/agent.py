@@ -33,6 +33,7 @@ START_TIMEOUT_S = 10.0   # until systemd has begun a process
 POLL_INTERVAL_S = 0.05
 TAIL_BYTES = 1 << 20     # of a log, for its last lines
 HEAD_BYTES = 1 << 16     # of a log, for the node's first start
+BLANK_BYTES_MAX = 1 << 20   # of the log of a node that never joined its cluster
 LISTENS = "0A"           # state of a socket in /proc/net/tcp
 
 Request = dict[str, Any]
@@ -70,6 +71,12 @@ def digest(path: str) -> str:
     """Returns "" if there is no such file."""
     text = read(path)
     return hashlib.sha256(text.encode(errors="surrogateescape")).hexdigest() if text else ""
+
+
+def secrets_in(directory: str) -> list[str]:
+    """Returns a hash of each secret in cluster.key, the newest first."""
+    words = re.sub("#[^\r\n]*", "", read(f"{directory}/cluster.key"))
+    return [hashlib.sha256(word.encode()).hexdigest() for word in re.findall(r"madkv-secret-[-\w]+", words)]
 
 
 def run(*command: str) -> str:
@@ -165,6 +172,7 @@ class Host:
     """What does not depend on who starts the processes. The public methods are the commands."""
 
     keys_mode = 0o700   # of the directory of keys
+    inspector = ".build/rel/tools/inspect/madkv-inspect"
 
     def __init__(self, data: str, keys: str) -> None:
         self.data = data   # a node's directory, without its name
@@ -210,15 +218,12 @@ class Host:
 
     def install_keys(self, request: Request) -> list[str]:
         """Takes the texts of KEY_FILES, the mode in which nodes start from now on, or both."""
-        if "cluster.key" in request:
-            in_use = set() if self._key_mode() == "none" else self._secrets(read(f"{self.keys}/cluster.key"))
-            if in_use and not in_use & self._secrets(request["cluster.key"]):
-                raise HostError(f"{self.keys} has the keys of another cluster than this directory; give the directory "
-                                "that they came from, or renew them with `madkv-admin keys rotate`")
+        if names := [name for name in KEY_FILES if name in request]:
             os.makedirs(self.keys, exist_ok=True)
             os.chmod(self.keys, self.keys_mode)
-            for name, mode in KEY_FILES.items():
-                replace(f"{self.keys}/{name}", request[name], mode)
+            fcntl.flock(os.open(self.keys, os.O_RDONLY), fcntl.LOCK_EX)   # the nodes rewrite `clients`, too
+            for name in names:
+                replace(f"{self.keys}/{name}", request[name], KEY_FILES[name])
         if request.get("mode"):
             if request["mode"] != "none" and not read(f"{self.keys}/cluster.key"):
                 raise HostError("it has no keys; copy them with the command `keys` first")
@@ -251,16 +256,14 @@ class Host:
                     os.chown(f"{directory}/{name}", owner.st_uid, owner.st_gid)
         return []
 
-    def clients(self, _: Request) -> str:
-        return read(f"{self.keys}/clients")
+    def held_keys(self, _: Request) -> dict[str, Any]:
+        """The list of clients, and the hashes of the secrets that the nodes use."""
+        return {"clients": read(f"{self.keys}/clients"),
+                "secrets": [] if self._key_mode() == "none" else secrets_in(self.keys)}
 
     def logs(self, request: Request) -> dict[str, str]:
         """The last `lines` lines of each node's log; all if that is 0."""
         return {name: self._log(name, request["lines"]) for name in request["names"]}
-
-    @staticmethod
-    def _secrets(text: str) -> set[str]:
-        return {word for word in text.split() if word.startswith("madkv-secret-")}
 
     def _running(self) -> dict[str, tuple[int, str, dict[str, str]]]:
         prefix = resolved(self.data)
@@ -271,7 +274,9 @@ class Host:
     def _presence(self, name: str, process: tuple[int, str, dict[str, str]] | None) -> dict[str, Any]:
         directory = self._directory(name)
         port = re.search("p2p_listen\0[^\0]*:([0-9]+)\0", read(f"{directory}/flags"))
-        found = {"has_data": any(os.path.exists(f"{directory}/{file}") for file in ("data.mdb", REBUILT)),
+        is_blank = self._is_blank(directory)
+        has_files = any(os.path.exists(f"{directory}/{file}") for file in ("data.mdb", REBUILT))
+        found = {"has_data": has_files and not is_blank, "is_blank": is_blank,
                  "size": size_of(directory), "peer_port": int(port[1]) if port else 0}
         if process is None:
             return {**found, "last_line": self._last_line(name)}
@@ -280,6 +285,20 @@ class Host:
         with contextlib.suppress(OSError):   # it has ended, or the host has no program to restart it with
             is_outdated = not os.path.samefile(running, installed) and not filecmp.cmp(running, installed, False)
         return {**found, "pid": pid, "flags": flags, "is_outdated": is_outdated}
+
+    def _is_blank(self, directory: str) -> bool:
+        """Returns true if a node has started on an empty directory, and never joined a cluster. madkv-inspect reads a
+        copy, since the node may run. A directory that it cannot judge counts as data."""
+        if any(os.path.exists(f"{directory}/{name}") for name in ("topology", REBUILT)):
+            return False
+        with contextlib.suppress(OSError, HostError, ValueError, KeyError):
+            if os.path.getsize(f"{directory}/data.mdb") < BLANK_BYTES_MAX:
+                with tempfile.TemporaryDirectory() as copy:
+                    for name in ("journal", "data.mdb"):   # in the order in which records pass through them
+                        shutil.copy(f"{directory}/{name}", copy)
+                    said = json.loads(run(self.inspector, "--json", copy))
+                return not any(said[fact] for fact in ("cluster", "may_vote", "chosen_slot", "log_records"))
+        return False
 
     def _directory(self, name: str) -> str:
         return self.data + name
@@ -397,6 +416,7 @@ class Systemd(Host):
     # The units run as users of their own, who cannot read root's cluster.key: systemd hands it to them.
     DROP_IN = f"[Service]\nLoadCredential=cluster.key:{KEYS}/cluster.key\nEnvironment=MADKV_KEYS={KEYS}\n"
     keys_mode = 0o755
+    inspector = "madkv-inspect"
 
     def __init__(self) -> None:
         super().__init__("/var/lib/madkv/", self.KEYS)

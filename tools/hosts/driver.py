@@ -152,7 +152,8 @@ class Driver:
     def _await_election(self, view: View) -> View:
         """A majority of the managers that runs gets its time before it counts as lost."""
         managers, until = managers_of(view.places), time.monotonic() + ELECTION_S
-        runs = sum(view.presence(name).pid != 0 for name in managers) > (view.manager_voters or len(managers)) // 2
+        runs = sum(node.pid != 0 and not node.is_blank for node in map(view.presence, managers)) > (
+            view.manager_voters or len(managers)) // 2
         while runs and view.cluster is None and time.monotonic() < until:
             time.sleep(PAUSE_S[1])
             view = self.survey.take(looks_at_hosts=False)
@@ -240,7 +241,9 @@ class Driver:
             self.survey.places = dict(step.nodes)
             step = Step(Kind.START, {name: step.nodes[name] for name in managers_of(step.nodes)})
         if step.kind == Kind.REBUILD:
+            blank = {name: view.places[name] for name in servers_of(view.places) if view.presence(name).is_blank}
             self.site.carry_out(step, setup)
+            self.site.carry_out(Step(Kind.STOP, blank), setup)   # they may wait for managers that have moved
             self.survey.places = {**step.nodes, **{name: view.places[name] for name in servers_of(view.places)}}
             setup, step = dataclasses.replace(setup, places=self.survey.places), Step(Kind.START, step.nodes)
         if step.kind == Kind.STOP and managers_of(step.nodes):

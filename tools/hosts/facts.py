@@ -57,6 +57,7 @@ class Presence:
     last_line: str = ""              # of its log, if it does not run
     size: int = 0                    # bytes in its directory
     peer_port: int = 0               # of its last start, as its directory says; 0: not known
+    is_blank: bool = False           # it has started on an empty directory, and has not joined the cluster
 
 
 @dataclasses.dataclass

@@ -32,6 +32,8 @@ def warnings(goal: Goal, view: View, steps: list[Step]) -> list[str]:
         found.append(f"clients wait while {', '.join(alone)} restart, since no other replica stands in")
     if goal.keys and goal.keys.cluster and not goal.founds_anew and any(step.kind == Kind.FOUND for step in steps):
         found.append("the directory of keys exists already; if another cluster uses it, its keys open both")
+    if goal.keys_cluster and any(step.kind == Kind.FOUND for step in steps):
+        found.append(f"the new cluster gets the keys of cluster {goal.keys_cluster}, which must never run again")
     if any(machine.key_mode == OPTIONAL for machine in view.machines.values()):
         found.append("clients without a key are still admitted; restart with `required` to end that")
     for step in steps:
@@ -69,6 +71,7 @@ class Future:
         self.goal.keys = NEW_KEYS
 
     def _copy_keys(self, step: Step) -> None:
+        self.goal.key_changes = ""
         for login in step.logins:
             machine = self.view.machines[login]
             machine.keys = self.goal.keys or machine.keys

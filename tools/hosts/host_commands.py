@@ -15,14 +15,14 @@ import by_hand
 import firewall
 import forecast
 import planner
-from credentials import ManagersSilent
+from credentials import ManagersSilent, texts_of
 from driver import FOLLOWS, Driver
 from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step, View
 from hosts import Hosts, Usage, command_text
 from lab import cluster as lab
 from layout import Places, Setup, addresses, group_of, in_order, managers_of, servers_of, size_text
 from lease import Lease
-from ssh_site import Purpose, SshSite, key_texts, lines_of, printable
+from ssh_site import Purpose, SshSite, lines_of, printable
 from survey import Survey
 
 EXIT_UNHEALTHY = 5
@@ -66,6 +66,14 @@ def alone(hosts: Hosts) -> Iterator[None]:
         except OSError as error:
             raise Failure(f"another command is at work on {hosts.path}; wait for it, or end it") from error
         yield
+
+
+@contextlib.contextmanager
+def changing(call: Call, driver: Driver, applies: bool = False) -> Iterator[Lease]:
+    """Keeps other commands out: those on this file at once, and all others once the lease is held."""
+    with alone(call.hosts), Lease(driver.survey, call.hosts.path, call.warn, applies) as lease:
+        driver.before_change = lease.hold
+        yield lease
 
 
 def first_view(driver: Driver, consequence: str) -> View:
@@ -150,8 +158,7 @@ def command_apply(call: Call) -> int:
     if site.purpose.founds_anew:
         call.hosts.founded = None
     driver, consent = Driver(site), Consent(call)
-    with alone(call.hosts), Lease(driver.survey, call.hosts.path, call.warn) as lease:
-        driver.before_change = lease.hold
+    with changing(call, driver, applies=True) as lease:
         view = first_view(driver, "nothing was changed")
         steps = consent.show(driver.goal(view), view)
         if view.cluster and any(step.effects for step in steps):
@@ -184,8 +191,16 @@ def places_of(view: View, names: list[str]) -> Places:
     return {name: view.places[name] for name in names}
 
 
-def start_some(driver: Driver, names: list[str]) -> None:
-    view = first_view(driver, "nothing was started")
+def renew_lists(call: Call, site: SshSite, view: View) -> None:
+    """Before nodes start that may be of another version."""
+    try:
+        if view.cluster:
+            site.renew_host_lists(view.places)
+    except Failure as failure:
+        call.warn(f"warning: the hosts' files `clients` may be out of date: {failure}")
+
+
+def start_some(driver: Driver, view: View, names: list[str]) -> None:
     nodes, situation = places_of(view, names), planner.Situation(driver.goal(view), view)
     for name in names:
         if not situation.has_data(name) and (view.cluster is None or situation.is_lost(group_of(name))):
@@ -201,11 +216,14 @@ def command_start(call: Call) -> int:
     names = call.nodes(site)
     driver = Driver(site, Survey(site, needs_all=not names))
     driver.report = say
-    with alone(call.hosts):
-        if names:
-            start_some(driver, names)
-            return 0
+    with changing(call, driver) as lease:
         view = first_view(driver, "nothing was started")
+        if not all(view.presence(name).pid for name in view.places):
+            view = lease.hold_for(view)
+            renew_lists(call, site, view)
+        if names:
+            start_some(driver, view, names)
+            return 0
         for name, place in view.places.items():
             if pid := view.presence(name).pid:
                 say(f"{place.login}: {name} runs already, process {pid}")
@@ -240,22 +258,35 @@ def nodes_to_stop(site: SshSite, survey: Survey) -> dict[str, list[str]]:
     return {login: names for login, names in found.items() if names}
 
 
+def view_if_seen(site: SshSite, survey: Survey) -> View:
+    """If the nodes cannot be asked, the view has their last places, and the reason as its obstacle."""
+    survey.look_at_hosts()
+    try:
+        return survey.take(looks_at_hosts=False)
+    except Failure as failure:
+        return View({}, last_places(site), obstacle=str(failure), unreachable={
+            login: why for login, why in survey.answers.items() if isinstance(why, str)})
+
+
 def command_stop(call: Call) -> int:
     site = SshSite(call.hosts)
     names, survey = call.nodes(site), Survey(site, needs_all=False)
-    with alone(call.hosts):
-        survey.look_at_hosts()
+    driver = Driver(site, survey)
+    with changing(call, driver) as lease:
+        view = view_if_seen(site, survey)
+        if view.obstacle and "force" not in call.flags:
+            raise Failure(f"{view.obstacle}; or give --force")
+        view = lease.hold_for(view)
         chosen = nodes_to_stop(site, survey)
         silent = [why for why in survey.answers.values() if isinstance(why, str)]
         if names:
-            view = View({}, last_places(site), unreachable={
-                login: why for login, why in survey.answers.items() if isinstance(why, str)})
             if "force" not in call.flags:
-                view = survey.take(looks_at_hosts=False)
-                require_spare(Driver(site, survey), view, list(places_of(view, names)), may_be_alone=False)
+                require_spare(driver, view, list(places_of(view, names)), may_be_alone=False)
             chosen, silent = {}, []
             for name, place in places_of(view, names).items():
                 chosen.setdefault(place.login, []).append(name)
+        if not names or managers_of(names) and "force" in call.flags:
+            lease.free()   # stopped managers could not free it, and would keep the next operator waiting
         answers, problems = site.ask("stop", {login: {"nodes": nodes} for login, nodes in chosen.items()})
         for line in lines_of(answers):
             say(line)
@@ -279,6 +310,8 @@ def restart_together(driver: Driver, view: View, names: list[str]) -> View:
     after = driver.await_answers(names, is_back)
     for line in sorted(lines, key=lambda line: names.index(line.split()[1])):
         say(line)
+    if after.cluster:
+        driver.before_change()
     return after
 
 
@@ -316,14 +349,16 @@ def command_restart(call: Call) -> int:
         raise Usage(f"keys is {call.words[0]!a}; expected none, optional or required, or a node")
     names = [] if mode else call.nodes(site)
     driver = Driver(site, Survey(site, needs_all=not names))
-    with alone(call.hosts):
+    with changing(call, driver) as lease:
         site.key_modes |= {mode}
         with contextlib.suppress(Failure):   # the first view says it
             driver.survey.look_at_hosts()
         if {NONE, REQUIRED} <= site.key_modes and not names:
             raise Failure("nodes without keys and nodes that require them cannot work together; restart with "
                           "`optional` first")
-        view = first_view(driver, "nothing was restarted")
+        view = lease.hold_for(first_view(driver, "nothing was restarted"))
+        if any(view.presence(name).is_outdated for name in view.places):
+            renew_lists(call, site, view)
         if not names:
             restart_all(site, driver, view, mode)
         for name in places_of(view, names):
@@ -375,18 +410,21 @@ def command_status(call: Call) -> int:
 
 def command_keys(call: Call) -> int:
     """Running nodes follow the new list by themselves, also while the managers are down."""
-    site, unlogged = SshSite(call.hosts), ""
-    directory = call.words[0] if call.words else call.hosts.keys
-    key_texts(directory)
-    logins = list(dict.fromkeys([*site.logins, *(place.login for place in site.state.places.values())]))
-    site.look(logins)
-    try:
-        if changes := site.sync_keys(str(directory), last_places(site)):
+    site, unlogged = SshSite(call.hosts, Purpose(undoes_rotation="undo_rotation" in call.flags)), ""
+    directory, survey = call.words[0] if call.words else call.hosts.keys, Survey(site, needs_all=False)
+    texts_of(directory)
+    with changing(call, Driver(site, survey)) as lease:
+        view = lease.hold_for(view_if_seen(site, survey))
+        if view.obstacle:   # this command may be the one that admits the operator's new key
+            call.warn(f"warning: nothing keeps a second operator out: {view.obstacle}")
+        try:
+            changes = site.sync_keys(str(directory), view.places if view.answering or view.obstacle else {})
+        except ManagersSilent as failure:
+            unlogged, changes = str(failure), site.sync_keys(str(directory), {})
+        if changes:
             say(changes)
-    except ManagersSilent as failure:
-        unlogged = str(failure)
-    texts = key_texts(directory)
-    answers, problems = site.ask("install_keys", dict.fromkeys(logins, texts))
+        logins = [*site.logins, *(place.login for place in view.places.values())]
+        answers, problems = site.ask("install_keys", dict.fromkeys(logins, site.checked_keys(directory)))
     for line in lines_of(answers):
         say(line)
     if problems:

@@ -1,7 +1,7 @@
-"""The managers' lease, by which one `apply` at a time changes a cluster, from whatever machine it runs.
+"""The managers' lease, by which one command at a time changes a cluster, from whatever machine it runs.
 
 A thread renews the lease, and so does each step, right before it begins. The managers also
-keep a hash of the holder's file. So an `apply` can tell that another file has changed the cluster since.
+keep a hash of the file that was applied last. So an `apply` can tell that another file has changed the cluster since.
 """
 
 import contextlib
@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from facts import Failure
+from facts import Failure, View
 from survey import Survey, admin_command
 
 RENEW_S = 5.0          # the lease lasts 30 s
@@ -48,8 +48,8 @@ def holder_of(path: str) -> str:
 class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too-many-instance-attributes
     """Is taken at the first `hold`, and freed when the block ends."""
 
-    def __init__(self, survey: Survey, path: str, warn: Callable[[str], None]) -> None:
-        self._survey, self._warn = survey, warn
+    def __init__(self, survey: Survey, path: str, warn: Callable[[str], None], applies: bool = False) -> None:
+        self._survey, self._warn, self._applies = survey, warn, applies
         self._holder = holder_of(path)
         with open(path, "rb") as file:
             self._file_hash = hash_of(file.read())
@@ -64,19 +64,27 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
             done = subprocess.run(admin_command(self._survey.manager_addrs, "lease", *words, "--json"),
                                   stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
             problem = done.stderr.strip().partition(": ")[2]
-            if done.stdout:
-                return {**json.loads(done.stdout), "problem": problem}
+            said = json.loads(done.stdout or "{}")
+            if said.get("is_denied"):
+                raise Failure(f"cannot take the managers' lease: {problem}; set MADKV_KEY_FILE to an admin's key")
+            if said:
+                return {**said, "problem": problem}
         raise Failure(f"cannot ask the managers for their lease: {problem}")
 
     def _take(self) -> dict[str, Any]:
+        if not self._applies and self._turn == 0:
+            if not (said := self._call())["is_offered"]:
+                return said
+            self._file_hash = said["file_hash"]
         return self._call("take", self._holder, "--file_hash", str(self._file_hash))
 
     def warn_of_other_file(self) -> None:
         """Warns unless the cluster was last changed by this file, as it is now or was at its last `apply`."""
         said = self._call()
-        is_other = said.get("holder") not in (None, self._holder)
-        if is_other and said["file_hash"] not in (self._file_hash, self._survey.site.state.file_hash):
-            self._warn(f"warning: {said['holder']} has applied another file since; this plan may undo its changes")
+        last = self._survey.site.state.file_hash
+        if said.get("file_hash", 0) not in (0, self._file_hash, last) and (last or said["holder"] != self._holder):
+            self._warn(f"warning: {said['holder']} or an earlier holder of the lease has applied another file since; "
+                       "this plan may undo its changes")
 
     def hold(self) -> bool:
         """Takes or renews the lease, or raises Failure. Returns true if it has just taken it: views from before may
@@ -86,30 +94,31 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
         said = self._take()
         if not said["is_offered"]:
             self._is_offered = False
-            self._warn(f"warning: nothing keeps a second apply out: {said['problem']}")
+            self._warn(f"warning: nothing keeps a second operator out: {said['problem']}")
             return False
         if said["holder"] != self._holder:
             said = self._wait_for_end(said)
         if self._turn not in (0, said["turn"]):
-            raise Failure("this command lost its lease, and another apply has run meanwhile; repeat it")
+            raise Failure("this command lost its lease, and another one has run meanwhile; repeat it")
         if self._turn != 0:
             return False
         self._turn = said["turn"]
         self._renewer.start()
-        site = self._survey.site
-        site.remember(dataclasses.replace(site.state, file_hash=self._file_hash))
+        if self._applies:
+            site = self._survey.site
+            site.remember(dataclasses.replace(site.state, file_hash=self._file_hash))
         return True
 
     def _wait_for_end(self, first: dict[str, Any]) -> dict[str, Any]:
         """Returns the answer that gives this command the lease. Raises Failure once the holder shows that it lives."""
-        self._warn(f"{first['holder']} has the lease; if that apply was killed, the lease ends within 30 s")
+        self._warn(f"{first['holder']} has the lease; if that command was killed, the lease ends within 30 s")
         while True:
             time.sleep(RETRY_S)
             is_alive = self._call().get("until_ms") != first["until_ms"]
             if not is_alive and (said := self._take()).get("holder") == self._holder:
                 return said
             if is_alive:
-                raise Failure(f"another apply is at work, by {first['holder']}; repeat this when it has ended")
+                raise Failure(f"another command is at work, by {first['holder']}; repeat this when it has ended")
 
     def _renew(self) -> None:
         """The next step finds out if a renewal has failed."""
@@ -118,10 +127,19 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
                 if self._take().get("turn") != self._turn:
                     return
 
+    def hold_for(self, view: View) -> View:
+        """Returns a view from after the lease was taken. Managers without a majority keep no lease, and the commands
+        that bring them back go on without one."""
+        return self._survey.take() if view.cluster and self.hold() else view
+
     def __exit__(self, *_: object) -> None:
+        self.free()
+
+    def free(self) -> None:
         """A lease that cannot be freed ends by itself."""
+        is_held = self._turn != 0 and not self._ends.is_set()
         self._ends.set()
-        if self._turn != 0:
+        if is_held:
             self._renewer.join()
             with contextlib.suppress(Failure):
                 self._call("free", self._holder)

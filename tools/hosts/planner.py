@@ -86,6 +86,11 @@ class Situation:
     def has_data(self, name: str) -> bool:
         return self.view.presence(name).has_data
 
+    def _may_have_disk(self, name: str) -> bool:
+        """The hosts are asked before the managers, so a running node may have made and registered its disk since."""
+        is_stuck = self.view.cluster is None and self.view.presence(name).is_blank
+        return self.has_data(name) or self.is_up(name) and not is_stuck
+
     def stays(self, name: str) -> bool:
         return name in self.goal.places and self.goal.places[name].is_at(self.view.places[name])
 
@@ -120,16 +125,14 @@ class Situation:
         return len(able) < self.majority(group)
 
     def is_lost(self, group: str) -> bool:
-        """Returns true if too few of a group's disks can be found.
-
-        The hosts are asked before the managers, so a running node may have made and registered its disk since."""
+        """Returns true if too few of a group's disks can be found."""
         cluster = self.view.cluster
-        found = [name for name in self.voters(group) if self.is_up(name) or self.has_data(name)
+        found = [name for name in self.voters(group) if self._may_have_disk(name)
                  or self.has_arrived(name) or cluster is not None and name not in cluster.registered]
         return len(found) < self.needed(group)
 
     def refuse_loss(self, group: str) -> Failure:
-        name = next(name for name in self.voters(group) if not self.is_up(name) and not self.has_data(name))
+        name = next(name for name in self.voters(group) if not self._may_have_disk(name))
         login = self.view.places[name].login
         why = self.view.unreachable.get(login) or f"{login} has no data in {self.view.machines[login].data}{name}"
         way = (f"rebuild them with `{self.goal.apply} --rebuild`" if group == MANAGERS and self.goal.path
@@ -205,7 +208,7 @@ class Beginning(Situation):
         new = [login for login in dict.fromkeys(place.login for place in nodes.values()) if login not in holders]
         if logins := self.lack_keys(new, mode):
             return Step(Kind.COPY_KEYS, logins=logins, detail=mode)
-        lost = [name for name in servers if not (self.is_up(name) or self.has_data(name) or self.has_arrived(name))]
+        lost = [name for name in servers if not (self._may_have_disk(name) or self.has_arrived(name))]
         return Step(Kind.REBUILD, nodes, detail=",".join(lost),
                     changes=f"the disks of {' '.join(lost)} are lost for good" if lost else "")
 
@@ -228,8 +231,8 @@ class Beginning(Situation):
             raise self.refuse_keys(f"the directory of keys is that of cluster {self.goal.keys_cluster}, whose keys "
                                    "would open the new one, too; name a new directory in a line `keys = ...`")
         mode = NONE if self.goal.keys is None else REQUIRED
-        if logins := self.lack_keys(self.wanted_logins(), mode):
-            return Step(Kind.COPY_KEYS, logins=logins, detail=mode)
+        if self.lack_keys(self.wanted_logins(), mode):   # a host's newer list may change the directory's
+            return Step(Kind.COPY_KEYS, logins=self.wanted_logins(), detail=mode)
         return Step(Kind.FOUND, self.goal.places)
 
 
@@ -329,9 +332,14 @@ class Change(Situation):
         elif model.key_mode != NONE and keys is not None and (due or self.goal.may_change):
             if other := [login for login in old if self.view.machines[login].keys.cluster != keys.cluster]:
                 raise self.refuse(f"{other[0]} has another cluster.key than the directory of keys; name the right "
-                                  "directory, or after a rotation run the commands `keys` and `restart`")
+                                  "directory, or run the command `keys`: it takes the hosts only forward in a "
+                                  "rotation, and `restart` then completes that")
             # The managers' list may change the directory's, so new hosts get theirs afterwards.
-            if self.goal.may_change and any(self.view.machines[login].keys != keys for login in old):
+            differs = self.goal.key_changes or any(self.view.machines[login].keys != keys for login in old)
+            # Upgraded managers take the hosts' list before a directory of unknown age can replace it.
+            waits = not (self.goal.keys_cluster or due) and any(
+                self.view.presence(name).is_outdated for name in self.members)
+            if self.goal.may_change and differs and not waits:
                 return Step(Kind.COPY_KEYS, logins=old, changes=self.goal.key_changes)
         return Step(Kind.COPY_KEYS, logins=due, detail=model.key_mode) if due else None
 

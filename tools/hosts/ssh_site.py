@@ -41,14 +41,6 @@ def printable(text: str) -> str:
     return "".join(letter if letter.isprintable() or letter in "\n\t" else "?" for letter in text)
 
 
-def key_texts(directory: str | None) -> dict[str, str]:
-    """The checked files that nodes need."""
-    if directory is None:
-        raise Failure("the file says `keys = none`; name the directory of keys there")
-    admin_keys("list", directory)
-    return {name: agent.read(os.path.join(directory, name)) for name in agent.KEY_FILES}
-
-
 def machine_of(said: dict[str, Any]) -> Machine:
     """Decodes a host's answer to `look`."""
     machine = Machine(**{field: value for field, value in said.items() if field != "topologies"})
@@ -67,6 +59,7 @@ class Purpose:
     changes: bool = False     # it may give orders
     founds_anew: bool = False  # the cluster that the file has described is forgotten
     rebuilds: bool = False    # if no majority of the managers answers, it rebuilds them
+    undoes_rotation: bool = False   # it may give the hosts an older cluster.key
 
 
 class SshSite:   # pylint: disable=too-many-instance-attributes
@@ -86,6 +79,7 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
         self.strangers: set[str] = set()
         self._disks = disks.Disks()
         self._machines: dict[str, Machine] = {}   # as each host was last seen
+        self._silent: set[str] = set()   # logins that did not answer the last look
         self._prepared: set[str] = set()
         self._key_file = os.environ.get("MADKV_KEY_FILE", "")
         self._host_keys: dict[str, Keys] = {}   # by login, of the hosts that have data and use keys
@@ -107,34 +101,67 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
                     self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "")
 
     def _changes_by(self, keys: Keys, known: Places) -> str:
-        theirs = set(self._host_keys.values())
-        if theirs <= {keys} or any(other.cluster != keys.cluster for other in theirs):
+        assert self.hosts.keys is not None
+        if {other.cluster for other in self._host_keys.values()} - {""} != {keys.cluster}:
+            return ""
+        if set(self._host_keys.values()) == {keys} and not credentials.cluster_of(self.hosts.keys):
             return ""
         if keys not in self._key_changes:
-            assert self.hosts.keys is not None
             self._key_changes[keys] = self.sync_keys(self.hosts.keys, known, is_dry=True)
         return self._key_changes[keys]
 
+    def _held_keys(self) -> dict[str, Json]:
+        return self.ask("held_keys", {login: {} for login, machine in self._machines.items()
+                                      if machine.key_mode != NONE and login not in self._silent})[0]
+
+    def _host_lists(self, directory: str) -> dict[str, str]:
+        """By login, of the hosts that share a secret with the directory."""
+        return {login: held["clients"] for login, held in self._held_keys().items()
+                if set(held["secrets"]) & set(agent.secrets_in(directory))}
+
     def sync_keys(self, directory: str, places: Places, is_dry: bool = False) -> str:
-        """See credentials.sync. Does nothing unless the last look found a host that uses keys."""
-        if not self._host_keys:
-            return ""
-        lists, problems = self.ask("clients", dict.fromkeys(self._host_keys, {}))
-        if not lists:
-            raise Failure("; ".join(problems.values()))
+        """See credentials.sync. Without places, the managers are not asked."""
         managers = addresses(places, managers_of(places))
-        said = [credentials.sync(directory, managers, text, is_dry) for text in sorted(set(lists.values()))]
+        self._key_changes.clear()
+        said = [credentials.sync(directory, managers, text, is_dry)
+                for text in sorted(set(self._host_lists(directory).values()))]
         return "; ".join(dict.fromkeys(filter(None, said)))
 
+    def checked_keys(self, directory: str | None) -> dict[str, str]:
+        """Returns the files for the hosts. Raises Failure if the secret is another cluster's, or older than theirs."""
+        texts, held = credentials.texts_of(directory), self._held_keys()
+        assert directory is not None
+        for login, keys in held.items():
+            if login in self.logins and (why := credentials.judge_secrets(
+                    keys["secrets"], agent.secrets_in(directory), self.purpose.undoes_rotation)):
+                raise Failure(f"host {login} {why}")
+        owner = credentials.cluster_of(directory)
+        if not (owner in ("", self.state.identity) or self.purpose.founds_anew
+                or any(keys["secrets"] for keys in held.values())):
+            raise Failure(f"{directory} has the keys of cluster {owner}, which would open this one, too; make new ones "
+                          "with `madkv-admin keys new`, or share them by a copy whose `clients` lacks `#!version`")
+        return texts
+
+    def renew_host_lists(self, places: Places) -> None:
+        """Under systemd a node cannot write its file `clients`, and version 0.2.0 would follow that file alone."""
+        lists = self._host_lists(self.hosts.keys) if self.hosts.keys else {}
+        renewed = {text: credentials.renewed(str(self.hosts.keys), addresses(places, managers_of(places)), text)
+                   for text in set(lists.values()) if text}
+        self.require("install_keys", {login: {"clients": renewed[text]} for login, text in lists.items()
+                                      if renewed.get(text, text) != text})
+
     def log_first_keys(self, places: Places) -> None:
-        """If this command has founded the cluster, its managers keep the list of clients from now on."""
-        if self._was_empty:
+        """After a bootstrap or an upgrade, the managers keep the list of clients."""
+        directory = self.hosts.keys if self._was_empty or self.purpose.changes else None
+        if (directory and self.key_modes - {NONE} and agent.secrets_in(directory)
+                and credentials.cluster_of(directory) != self.state.identity):
             self._log_keys(places)
 
     def _log_keys(self, places: Places) -> None:
         if self.hosts.keys is not None:
+            self.sync_keys(self.hosts.keys, places)
             credentials.sync(self.hosts.keys, addresses(places, managers_of(places)), "")
-            self.require("install_keys", dict.fromkeys(self.logins, key_texts(self.hosts.keys)))
+            self.require("install_keys", dict.fromkeys(self.logins, self.checked_keys(self.hosts.keys)))
 
     def order_key_mode(self, mode: str, places: Places) -> None:
         """A cluster that requires keys in its managers' log lets no node start without them."""
@@ -161,6 +188,7 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
         machines = {login: self._without_foreign(login, machine_of(said)) for login, said in answers.items()}
         problems |= {login: min(machines.pop(login).foreign.values()) for login in self.strangers & set(machines)}
         self._machines |= machines
+        self._silent = self._silent - set(machines) | set(problems)
         self.key_modes |= {machine.key_mode for machine in machines.values()
                            if any(node.pid for node in machine.nodes.values())}
         holders = {login: machine for login, machine in machines.items()
@@ -238,10 +266,9 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
             admin_keys("new", self.hosts.keys)
             return [f"made keys in {self.hosts.keys}; keep them safe"]
         if step.kind == Kind.COPY_KEYS:
-            if not step.detail:
-                assert self.hosts.keys is not None
-                self.sync_keys(self.hosts.keys, setup.places)
-            texts = {} if step.detail == NONE else key_texts(self.hosts.keys)
+            if step.detail != NONE and self.hosts.keys:   # with a mode it prepares hosts, and needs no managers
+                self.sync_keys(self.hosts.keys, {} if step.detail else setup.places)
+            texts = {} if step.detail == NONE else self.checked_keys(self.hosts.keys)
             return self.require("install_keys", dict.fromkeys(step.logins, {**texts, "mode": step.detail}))
         if step.kind == Kind.CONFIGURE:
             return self.require("configure", {login: {"cluster": setup.cluster_variables(), "variables": {
