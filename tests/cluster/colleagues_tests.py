@@ -64,7 +64,11 @@ class Team:
 
     def change(self, who, name, right, is_online):
         words = ["remove", name] if right is None else ["add", name, *right.replace(" ", " --prefix ").split()]
-        keys(words[0], self.keys(who), *words[1:], *self.managers * is_online).ended_with(EXIT_OK)
+        command = [words[0], self.keys(who), *words[1:], *self.managers * is_online]
+        if "run `apply`" in (done := keys(*command)).stderr:   # the directory is from before an earlier restore
+            self.apply(who)
+            done = keys(*command)
+        done.ended_with(EXIT_OK)
         self.note(who, name, right)
         if is_online:
             self.exchange(who)
@@ -129,6 +133,7 @@ class Team:
         self.keeper = who
         self.hand_secret_to(middle)
         wait_until("finished", lambda: keys("rotate", self.keys(who), "--finish", *self.managers).status == EXIT_OK)
+        require("has dropped" in self.run(early, "keys", "--undo_rotation", status=EXIT_FAILED), "it was taken back")
         self.apply(who, copies=True)
         require("`keys`" in self.run(middle, "apply", "--yes", status=EXIT_FAILED), "no advice")
         self.apply(middle, copies=True)
@@ -195,6 +200,10 @@ def test_upgraded_cluster_obeys_no_old_directory_and_neither_does_a_server_that_
         use(new_tree)
         machines.run("apply", "--yes")
         require("would add leaked" in machines.run("keys", stale, status=EXIT_FAILED), "no word on the old key")
+        machines.run("stop")
+        keys("add", stale, "other", "read").succeeded()
+        require("would add leaked" in machines.run("keys", stale, status=EXIT_FAILED), "it counts without managers")
+        machines.run("start")
 
         folder = f"{place.path('disk')}/backer.keys"
         machines.shell("a", f"mount --bind -o ro {folder} {folder}")

@@ -95,12 +95,22 @@ static void remove_client(struct wire_list *list, struct wire_listed *client)
     memmove(client, client + 1, (size_t)(list->clients + list->count - client) * sizeof *client);
 }
 
+static const char *consult_to_change(struct ring *self, bool needs_answer)
+{
+    const char *unlogged = ring_consult(self, needs_answer), *doubt = ring_judge(self);
+    if (doubt != NULL)
+        wire_warn("%s; such differences do not count, and the directory gets the cluster's list",
+                  doubt);
+    return unlogged;
+}
+
 /* Loads the directory for `add` or `remove`. Returns NULL, or why only the directory can change
  * although the managers were given. */
 static const char *load_to_change(struct ring *self)
 {
     ring_load(self);
-    return self->admin->managers.count == 0 ? NULL : ring_consult(self, self->list.version != 0);
+    return self->admin->managers.count == 0 ? NULL
+                                            : consult_to_change(self, self->list.version != 0);
 }
 
 /* Returns an exit status. */
@@ -265,8 +275,10 @@ static int run_add(struct ring *self, char **arguments)
     warn_of_prefix(self, listed);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
-        return tell(self, "%s, with the right %s; run `apply`, or copy %s/clients to the nodes",
-                    outcome, right_text(listed), self->directory);
+        return tell(
+            self,
+            "%s, with the right %s; run `madkv-cluster keys`, or copy %s/clients to the nodes",
+            outcome, right_text(listed), self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
         return WIRE_EXIT_UNHEALTHY;
     return tell(self, "%s, with the right %s; all nodes that answer admit it", outcome,
@@ -298,10 +310,10 @@ static int run_remove(struct ring *self, char **arguments)
     ring_save(self);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
-        return tell(
-            self,
-            "removed %s; its key works until you run `apply`, or copy %s/clients to the nodes",
-            name, self->directory);
+        return tell(self,
+                    "removed %s; its key works until you run `madkv-cluster keys`, or copy "
+                    "%s/clients to the nodes",
+                    name, self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
         return WIRE_EXIT_UNHEALTHY;
     return tell(self, "removed %s; all nodes that answer refuse its key", name);
@@ -359,7 +371,13 @@ static int run_sync(struct ring *self, char **arguments)
         require_managers(self);
     ring_load(self);
     const char *unlogged = ring_consult(self, has_managers);
-    ring_refuse_unknown_age(self);
+    const char *doubt = ring_judge(self);
+    if (doubt != NULL)
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "%s. If it is old, cut it down to its line `end`, and repeat "
+                     "your changes; if you want all its differences, give --edited to "
+                     "`madkv-cluster keys` or `keys sync`",
+                     doubt);
     if (keys_log_compare(&self->in_force, &self->list, &changes) && has_managers &&
         !keys_nodes_know_prefixes(self->admin))
         wire_say_die(WIRE_EXIT_FAILED, "nothing was changed");
@@ -432,7 +450,7 @@ static int finish_rotation(struct ring *self)
     use_admin_key(self);
     if (!keys_nodes_have_rotated(self->admin, &self->cluster->ways[0].cluster))
         return WIRE_EXIT_FAILED;
-    ring_consult(self, true);
+    consult_to_change(self, true);
     self->is_logged = self->log.access.version > 0; /* a rotation begins no list */
     if (!ring_has_dropped_pair(self))
         wire_list_add_removed(&self->list, &self->cluster->ways[1].cluster);

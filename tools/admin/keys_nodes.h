@@ -25,6 +25,7 @@ struct keys_nodes {
     char behind[WIRE_NODE_TEXT_MAX];         /* has stored an older version */
     char other[WIRE_NODE_TEXT_MAX];          /* has no later version, and admits other clients */
     uint64_t highest;                        /* of the stored versions */
+    uint64_t origin; /* the cluster that this one was restored from; 0: none */
 };
 
 /* hash: wire_list_hash of that version's clients. */

@@ -2,11 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "manager/access.h"
+#include "tools/admin/keys_nodes.h"
 #include "wire/cli/say.h"
 
 enum { GLANCE_MS = 3000 }; /* for managers that the command can do without */
@@ -139,19 +141,44 @@ static bool begins_anew(const struct ring *self)
            self->own.version == 0 && wire_list_find_name(&self->own, "admin") != NULL;
 }
 
+/* Returns the nodes' file as an access list. A small date is the version that changed the client; no
+ * directory has seen an edit, and one with a history has its own dates to compare. */
+static struct wire_access access_of_file(const struct ring *self)
+{
+    const struct wire_list *file = &self->in_force;
+    struct wire_access access = wire_access_of(file);
+    for (size_t i = 0; wire_access_is_source(&access, &self->own) && i < access.count; i++) {
+        const uint64_t date = access.entries[i].client.date;
+        if (date > WIRE_LIST_VERSION_MAX)
+            access.entries[i].version = self->own.has_history ? UINT64_MAX : file->version;
+        else
+            access.entries[i].version = date == 1 && file->has_history ? UINT64_MAX : date;
+    }
+    return access;
+}
+
+/* Nodes follow a file of unknown age in more than the managers take from it. */
+static void warn_of_nodes_file(const struct ring *self, const struct wire_list *file,
+                               const struct wire_list *taken)
+{
+    struct wire_list followed = wire_access_merge(&self->log.access, file, WIRE_TRUST_UNORDERED);
+    if (self->before != NULL && wire_list_hash(&followed) != wire_list_hash(taken))
+        wire_warn("a node's file `clients` does not tell its age, so its differences do not count; "
+                  "make each change that you want by `keys add` or `keys remove`");
+    wire_list_free(&followed);
+}
+
 /* Returns the list that the nodes follow: the managers', with the changes in the nodes' file. */
 static struct wire_access nodes_list(struct ring *self)
 {
     const struct wire_access *logged = &self->log.access;
-    if (logged->version == 0) {
-        struct wire_access first = wire_access_of(&self->in_force);
-        first.cluster = 0; /* its entries have no versions to compare a file's with */
-        return first;
-    }
+    if (logged->version == 0)
+        return access_of_file(self);
     struct wire_list file =
         self->before == NULL ? (struct wire_list){0} : read_list(self, self->before);
     struct wire_list merged = wire_access_merge(logged, &file, WIRE_TRUST_DATES);
     struct wire_access wanted = wire_access_of(&merged), next;
+    warn_of_nodes_file(self, &file, &merged);
     wanted.version++;
     access_build(logged, &wanted, &next);
     wire_access_free(&wanted);
@@ -165,7 +192,8 @@ static enum wire_access_trust trust_of(const struct ring *self)
 {
     if (self->is_edited || begins_anew(self))
         return WIRE_TRUST_ALL;
-    const bool is_copied = !self->is_logged && !self->own.has_history && self->own.count > 0;
+    const bool is_copied = !self->is_logged && self->in_force.version == 0 &&
+                           !self->own.has_history && self->own.count > 0;
     return is_copied ? WIRE_TRUST_UNORDERED : WIRE_TRUST_DATES;
 }
 
@@ -225,23 +253,53 @@ void ring_save(struct ring *self)
     ring_follow_rotation(self);
 }
 
-void ring_refuse_unknown_age(struct ring *self)
+/* Two clusters may share a secret, as after the drill of a restore. */
+static void refuse_other_cluster(const struct ring *self)
 {
-    if (!self->is_logged || self->own.has_history || self->own.count == 0 ||
-        wire_access_is_source(&self->log.access, &self->own) || trust_of(self) == WIRE_TRUST_ALL)
-        return;
-    struct wire_access base = wire_access_of(&self->in_force);
+    const struct wire_access *logged = &self->log.access;
+    if (logged->version > 0 && self->own.version != 0 && self->own.cluster != logged->cluster &&
+        self->before == NULL && keys_nodes_compare(self->admin, 0, 0).origin != self->own.cluster)
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "'%s/clients' is of cluster %016" PRIx64 ", expected %016" PRIx64
+                     "; if this cluster has replaced that one, run `apply`, or delete the file's "
+                     "line `#!version`",
+                     self->directory, self->own.cluster, logged->cluster);
+}
+
+/* Returns true if an older program may have changed the file without leaving a trace. */
+static bool has_unknown_age(const struct ring *self)
+{
+    const struct wire_list *own = &self->own;
+    if (own->version != 0)
+        return !own->has_history && own->cluster != self->in_force.cluster;
+    for (size_t i = 0; i < own->count; i++) {
+        if (own->clients[i].date == 0)
+            return true;
+    }
+    return false;
+}
+
+const char *ring_judge(struct ring *self)
+{
+    refuse_other_cluster(self);
+    if (wire_list_is_removed(&self->list, &self->cluster->ways[0].cluster))
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "a rotation has dropped the key in '%s'; copy the newest cluster.key there",
+                     self->cluster->path);
+    if (!has_unknown_age(self) || trust_of(self) != WIRE_TRUST_DATES)
+        return NULL;
+    const struct wire_list *known = self->own.has_history ? &self->list : &self->in_force;
+    struct wire_access base = wire_access_of(known);
     struct wire_list edited = wire_access_merge(&base, &self->own, WIRE_TRUST_ALL);
     struct wire_writer lines = {0};
-    keys_log_compare(&self->in_force, &edited, &lines);
+    const char *doubt = NULL;
+    keys_log_compare(known, &edited, &lines);
     if (lines.size > 0)
-        wire_say_die(
-            WIRE_EXIT_IDENTITY,
-            "'%s/clients' does not tell its age, and would %.*s. If it is old, cut it down "
-            "to its line `end`; if you want all its differences, run `madkv-admin keys "
-            "sync %s --edited` with the managers' addresses",
-            self->directory, (int)((uint8_t *)memchr(lines.data, '\n', lines.size) - lines.data),
-            (const char *)lines.data, self->directory);
+        doubt = admin_problem("'%s/clients' does not tell its age, and would %.*s", self->directory,
+                              (int)((uint8_t *)memchr(lines.data, '\n', lines.size) - lines.data),
+                              (const char *)lines.data);
+    wire_writer_free(&lines);
     wire_list_free(&edited);
     wire_access_free(&base);
+    return doubt;
 }

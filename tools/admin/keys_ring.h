@@ -46,9 +46,8 @@ void ring_follow_rotation(struct ring *self);
 const char *ring_consult(struct ring *self, bool needs_answer);
 /* Orders `list` if the change goes to the managers, and writes the result. */
 void ring_save(struct ring *self);
-/* Ends the process if the directory's differences may not be meant.
- * A file without a history, which is no copy of this cluster's list, may differ from it because it
- * is old, or because an older program has changed it. An empty one is neither. */
-void ring_refuse_unknown_age(struct ring *self);
+/* After ring_consult: ends the process if the directory is another cluster's, or has a dropped key.
+ * Returns NULL, or a difference that may be an edit or a sign of age, as admin_problem does. */
+const char *ring_judge(struct ring *self);
 
 #endif

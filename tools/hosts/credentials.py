@@ -58,7 +58,7 @@ def cluster_of(directory: str) -> str:
     return found[1] if found else ""
 
 
-def sync(directory: str, manager_addrs: str, before: str, is_dry: bool = False) -> str:
+def sync(directory: str, manager_addrs: str, before: str, *more: str) -> str:
     """Gives the cluster the directory's changes, and the directory the cluster's. Returns both in words. The caller
     copies the list to the hosts afterwards.
 
@@ -71,12 +71,11 @@ def sync(directory: str, manager_addrs: str, before: str, is_dry: bool = False) 
         file.flush()
         flags = ["--before", file.name] * bool(before) + ["--manager_addrs", manager_addrs] * bool(manager_addrs)
         try:
-            said = json.loads(admin_keys("sync", directory, "--json", *flags, *["--dry_run"] * is_dry,
-                                         also_good=EXIT_COPY_NEEDED))
+            said = json.loads(admin_keys("sync", directory, "--json", *flags, *more, also_good=EXIT_COPY_NEEDED))
         except Failure as failure:
             if file.name not in str(failure):
                 raise
-            return sync(directory, manager_addrs, "", is_dry)   # no node follows a damaged list
+            return sync(directory, manager_addrs, "", *more)   # no node follows a damaged list
     parts = [", ".join(said["cluster"])]
     if said["directory"]:
         parts.append(f"{directory} is out of date, so only there: {', '.join(said['directory'])}")

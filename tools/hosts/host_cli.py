@@ -24,7 +24,7 @@ class Command:
 COMMANDS = {"apply": Command(flags=("dry_run", "yes", "found", "rebuild"), example=" --dry_run"),
             "start": Command(None), "stop": Command(None, ("force",)),
             "restart": Command(None, ("force",)), "status": Command(),
-            "log": Command(2, example=" s0.1"), "keys": Command(1, ("undo_rotation",), " keys"),
+            "log": Command(2, example=" s0.1"), "keys": Command(1, ("undo_rotation", "edited"), " keys"),
             "collect": Command(1, example=" /tmp/madkv-p3/collect"), "plan": Command(2)}
 
 

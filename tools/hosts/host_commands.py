@@ -172,8 +172,10 @@ def command_apply(call: Call) -> int:
             view = view if "yes" in call.flags else driver.survey.take()   # the answer may have taken long
         view = driver.converge(view, consent.announce)
         consent.pass_over(consent.ahead)
-        site.log_first_keys(view.places)
+        is_logged = site.log_first_keys(view.places, lease.hold)
     say(f"{'Done' if consent.taken else 'Nothing to do'}: the cluster is as {call.hosts.path} says, and healthy.")
+    if is_logged:
+        say("The managers keep the list of clients from now on.")
     if consent.taken:
         say(f"To call it: {client_text(view)}")
     return 0
@@ -192,7 +194,7 @@ def places_of(view: View, names: list[str]) -> Places:
 
 
 def renew_lists(call: Call, site: SshSite, view: View) -> None:
-    """Before nodes start that may be of another version."""
+    """While the managers answer, before nodes start that may be of another version."""
     try:
         if view.cluster:
             site.renew_host_lists(view.places)
@@ -228,7 +230,7 @@ def command_start(call: Call) -> int:
             if pid := view.presence(name).pid:
                 say(f"{place.login}: {name} runs already, process {pid}")
         view = driver.converge(view, lambda *_: None)
-        site.log_first_keys(view.places)
+        site.log_first_keys(view.places, lease.hold)
     say(f"up; to call it: {client_text(view)}")
     return 0
 
@@ -286,6 +288,7 @@ def command_stop(call: Call) -> int:
             for name, place in places_of(view, names).items():
                 chosen.setdefault(place.login, []).append(name)
         if not names or managers_of(names) and "force" in call.flags:
+            renew_lists(call, site, view)
             lease.free()   # stopped managers could not free it, and would keep the next operator waiting
         answers, problems = site.ask("stop", {login: {"nodes": nodes} for login, nodes in chosen.items()})
         for line in lines_of(answers):
@@ -410,7 +413,8 @@ def command_status(call: Call) -> int:
 
 def command_keys(call: Call) -> int:
     """Running nodes follow the new list by themselves, also while the managers are down."""
-    site, unlogged = SshSite(call.hosts, Purpose(undoes_rotation="undo_rotation" in call.flags)), ""
+    purpose = Purpose(undoes_rotation="undo_rotation" in call.flags, is_edited="edited" in call.flags)
+    site, unlogged = SshSite(call.hosts, purpose), ""
     directory, survey = call.words[0] if call.words else call.hosts.keys, Survey(site, needs_all=False)
     texts_of(directory)
     with changing(call, Driver(site, survey)) as lease:

@@ -51,6 +51,7 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
     def __init__(self, survey: Survey, path: str, warn: Callable[[str], None], applies: bool = False) -> None:
         self._survey, self._warn, self._applies = survey, warn, applies
         self._holder = holder_of(path)
+        self._was_founded = survey.site.state.was_founded
         with open(path, "rb") as file:
             self._file_hash = hash_of(file.read())
         self._turn = 0            # in which this command has the lease; 0: it has not taken it
@@ -72,10 +73,6 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
         raise Failure(f"cannot ask the managers for their lease: {problem}")
 
     def _take(self) -> dict[str, Any]:
-        if not self._applies and self._turn == 0:
-            if not (said := self._call())["is_offered"]:
-                return said
-            self._file_hash = said["file_hash"]
         return self._call("take", self._holder, "--file_hash", str(self._file_hash))
 
     def warn_of_other_file(self) -> None:
@@ -91,6 +88,12 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
         show another command's work half done."""
         if not self._is_offered:
             return False
+        if not self._applies and self._turn == 0:
+            said = self._call()
+            self._file_hash = said.get("file_hash", 0)
+            # The first lease ends the managers' way back to 0.2.0, on which this command may be.
+            if not said.get("turn") and self._was_founded:
+                return False
         said = self._take()
         if not said["is_offered"]:
             self._is_offered = False

@@ -6,7 +6,7 @@ import json
 import os
 import shlex
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import agent
@@ -60,6 +60,7 @@ class Purpose:
     founds_anew: bool = False  # the cluster that the file has described is forgotten
     rebuilds: bool = False    # if no majority of the managers answers, it rebuilds them
     undoes_rotation: bool = False   # it may give the hosts an older cluster.key
+    is_edited: bool = False   # the directory of keys has all clients, whatever the cluster has
 
 
 class SshSite:   # pylint: disable=too-many-instance-attributes
@@ -110,6 +111,12 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
             self._key_changes[keys] = self.sync_keys(self.hosts.keys, known, is_dry=True)
         return self._key_changes[keys]
 
+    def _manager_addrs(self, places: Places) -> str:
+        """A manager that came with its disk runs at the file's place before the cluster has logged that."""
+        moved = {name: place for name, place in self.hosts.places(places).items()
+                 if self._machines.get(place.login, Machine()).nodes.get(name, Presence()).pid}
+        return addresses({**places, **moved}, managers_of(places))
+
     def _held_keys(self) -> dict[str, Json]:
         return self.ask("held_keys", {login: {} for login, machine in self._machines.items()
                                       if machine.key_mode != NONE and login not in self._silent})[0]
@@ -121,9 +128,10 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
 
     def sync_keys(self, directory: str, places: Places, is_dry: bool = False) -> str:
         """See credentials.sync. Without places, the managers are not asked."""
-        managers = addresses(places, managers_of(places))
+        managers = self._manager_addrs(places)
         self._key_changes.clear()
-        said = [credentials.sync(directory, managers, text, is_dry)
+        flags = ["--dry_run"] * is_dry + ["--edited"] * self.purpose.is_edited
+        said = [credentials.sync(directory, managers, text, *flags)
                 for text in sorted(set(self._host_lists(directory).values()))]
         return "; ".join(dict.fromkeys(filter(None, said)))
 
@@ -145,22 +153,26 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
     def renew_host_lists(self, places: Places) -> None:
         """Under systemd a node cannot write its file `clients`, and version 0.2.0 would follow that file alone."""
         lists = self._host_lists(self.hosts.keys) if self.hosts.keys else {}
-        renewed = {text: credentials.renewed(str(self.hosts.keys), addresses(places, managers_of(places)), text)
+        renewed = {text: credentials.renewed(str(self.hosts.keys), self._manager_addrs(places), text)
                    for text in set(lists.values()) if text}
         self.require("install_keys", {login: {"clients": renewed[text]} for login, text in lists.items()
                                       if renewed.get(text, text) != text})
 
-    def log_first_keys(self, places: Places) -> None:
-        """After a bootstrap or an upgrade, the managers keep the list of clients."""
+    def log_first_keys(self, places: Places, hold_lease: Callable[[], object]) -> bool:
+        """After a bootstrap or an upgrade, the managers keep the list of clients. Returns true if an upgraded cluster
+        does so from now on."""
         directory = self.hosts.keys if self._was_empty or self.purpose.changes else None
         if (directory and self.key_modes - {NONE} and agent.secrets_in(directory)
                 and credentials.cluster_of(directory) != self.state.identity):
+            hold_lease()
             self._log_keys(places)
+            return not self._was_empty and credentials.cluster_of(directory) == self.state.identity
+        return False
 
     def _log_keys(self, places: Places) -> None:
         if self.hosts.keys is not None:
             self.sync_keys(self.hosts.keys, places)
-            credentials.sync(self.hosts.keys, addresses(places, managers_of(places)), "")
+            credentials.sync(self.hosts.keys, self._manager_addrs(places), "")
             self.require("install_keys", dict.fromkeys(self.logins, self.checked_keys(self.hosts.keys)))
 
     def order_key_mode(self, mode: str, places: Places) -> None:
@@ -169,7 +181,7 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
             self._log_keys(places)
         if mode != REQUIRED or self.hosts.keys and credentials.cluster_of(self.hosts.keys):
             admin_keys("mode", REQUIRED if mode == REQUIRED else OPTIONAL, "--manager_addrs",
-                       addresses(places, managers_of(places)))
+                       self._manager_addrs(places))
 
     def remember(self, state: State) -> None:
         state_file.save(self.hosts.path, state)

@@ -521,7 +521,7 @@ TEST(test_change_of_the_managers_stalls_too)
     say(M0, "acceptor.voters", 3);
     assert_only(NULL);
     say(S01, "topology.unchanged_ms", 60000);
-    assert_only("managers: the change of replicas has made no progress for 60 s");
+    assert_only("managers: the change of replicas has made no progress for 1m00s");
 }
 
 TEST(test_hash_slots_are_not_counted_while_the_map_is_out_of_date)

@@ -19,6 +19,22 @@ static bool is_related(const struct restore_clients *self, const struct wire_acc
     return false;
 }
 
+/* The new cluster may have begun with a file from before the old one kept a list. Its clients that
+ * the backup does not know were removed in between. */
+static void remove_forgotten(struct restore_clients *self, const struct wire_access *saved)
+{
+    for (size_t i = 0; i < self->log.access.count; i++) {
+        const struct wire_access_entry *entry = &self->log.access.entries[i];
+        if (entry->is_removed || wire_access_date(entry) != 0 ||
+            wire_access_find(saved, &entry->client.key) != NULL)
+            continue;
+        wire_say("the backup's cluster did not admit this cluster's client %s, so the restore "
+                 "removes it",
+                 entry->client.name);
+        wire_list_add_removed(&self->saved, &entry->client.key);
+    }
+}
+
 /* Returns NULL, or why this command's keys cannot restore the list. */
 static const char *judge_own_keys(const struct restore_clients *self, const struct wire_keys *own)
 {
@@ -50,6 +66,8 @@ int restore_clients_check(struct restore_clients *self, const struct archive_pla
             wire_say(
                 "this cluster does not have the backup's credentials, so it keeps its own clients");
     }
+    if (self->saved.version != 0)
+        remove_forgotten(self, &saved);
     wire_access_free(&saved);
     if (self->saved.version != 0 && wire_keys_default() != NULL)
         problem = judge_own_keys(self, wire_keys_default());
