@@ -41,6 +41,7 @@ static void give_up_silent(struct conductor *self, struct txn_request *request)
     answer_busy(self, request);
 }
 
+/* Also aborts those that have yet to ask it: each would lock its other keys in turn, for a timeout. */
 static void abort_all_that_wait_for(struct conductor *self, uint32_t partition)
 {
     struct deal *deal = TAILQ_FIRST(&self->deals);
@@ -49,7 +50,7 @@ static void abort_all_that_wait_for(struct conductor *self, uint32_t partition)
         bool waits = false;
         for (size_t i = 0; i < deal->part_count; i++)
             waits |=
-                deal->parts[i].rpc.partition == partition && deal->parts[i].state == PART_ASKED;
+                deal->parts[i].rpc.partition == partition && deal->parts[i].state <= PART_ASKED;
         if (waits && deal->phase == DEAL_TRIES)
             give_up_silent(self, deal->request);
         deal = next;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "server/store/kv_value.h"
+#include "wire/log/feature.h"
 
 /* A pair as it is before the command. Zero: no pair was read yet. */
 struct before {
@@ -175,14 +176,38 @@ void kv_check_change(struct kv_store *store, const struct wire_check *check,
     }
 }
 
+bool kv_check_renews(struct kv_store *store, const struct wire_check *check)
+{
+    if ((store->features & WIRE_FEATURE_RENEWALS) == 0 || !wire_check_is_renewal(check))
+        return false;
+    const struct kv_found found = kv_store_find(store, check->effects[0].key, false);
+    return found.is_there && found.expiry != 0;
+}
+
+static void renew(struct kv_store *store, const struct wire_effect *effect,
+                  const struct before *before, struct kv_check_room *room,
+                  struct wire_writer *answer)
+{
+    struct kv_plan plan;
+    wire_checked_begin(answer, WIRE_CHECK_HELD, 0, 1);
+    plan_effect(effect, before, before->head.version, store->asked_ms, &plan, answer);
+    kv_store_renew(store, &plan.found, effect->key,
+                   kv_value_store(&plan.head, before->value, &room->stored));
+}
+
 void kv_check_run(struct kv_store *store, const struct wire_check *check, uint64_t version,
                   struct kv_check_room *room, struct wire_writer *answer)
 {
     struct before before = {0};
+    const bool renews = kv_check_renews(store, check);
     size_t which = find_broken(store, check, &before);
     if (which < check->guard_count) {
         wire_checked_begin(answer, WIRE_CHECK_NOT_HELD, which, check->guard_count);
         kv_check_add_guards(store, check, which, answer);
+        return;
+    }
+    if (renews) {
+        renew(store, &check->effects[0], &before, room, answer);
         return;
     }
     wire_writer_clear(&room->items);

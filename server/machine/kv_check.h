@@ -29,6 +29,9 @@ struct kv_check_room {
  * anything. version: of the pairs that it writes. */
 void kv_check_run(struct kv_store *store, const struct wire_check *check, uint64_t version,
                   struct kv_check_room *room, struct wire_writer *answer);
+/* Returns true if the check is a renewal that needs no write: the group uses that feature, and the
+ * pair is there and has a TTL. kv_check_run then keeps the pair's version. */
+bool kv_check_renews(struct kv_store *store, const struct wire_check *check);
 void kv_check_room_free(struct kv_check_room *room);
 
 /* --- its steps, for transactions (server/machine/kv_deal.h) ----------------------------------- */

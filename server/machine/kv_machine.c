@@ -96,7 +96,7 @@ static bool is_held(const struct kv_machine *self, const struct wire_kv_call *ca
 
 /* Returns true if the call has to wait for a transaction's lock or for a hand-over. FILL waits for all locks. SCAN and SWEEP
  * look at the lock of each key that they meet. */
-static bool is_blocked(const struct kv_machine *self, const struct wire_kv_call *call)
+static bool is_blocked(struct kv_machine *self, const struct wire_kv_call *call)
 {
     const struct kv_deals *deals = &self->store.deals;
     if (is_held(self, call))
@@ -105,6 +105,8 @@ static bool is_blocked(const struct kv_machine *self, const struct wire_kv_call 
         return false;
     if (wire_kv_has_one_key(call->op))
         return kv_deals_keep(deals, call->key, !wire_kv_is_read(call->op));
+    if (call->op == WIRE_KV_CHECK && kv_check_renews(&self->store, &self->check))
+        return kv_deals_will_change(deals, call->key);
     return wire_kv_has_check(call->op) ? kv_deal_blocks(deals, &self->check) : call->op == WIRE_KV_FILL;
 }
 
@@ -368,6 +370,8 @@ static uint64_t subject_of(const struct wire_kv_call *call)
 static uint64_t wanted_features(const struct wire_kv_call *call, const struct wire_check *part)
 {
     size_t bytes = WIRE_COMMAND_BYTES_MAX;
+    if (call->op == WIRE_KV_CHECK && wire_check_is_renewal(part))
+        return WIRE_FEATURE_RENEWALS;
     for (size_t i = 0; call->op == WIRE_KV_TRY && i < part->effect_count; i++)
         bytes += part->effects[i].kind == WIRE_EFFECT_LIVE ? WIRE_VALUE_BYTES_MAX : 0;
     return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;

@@ -46,7 +46,7 @@ static uint64_t next_wanted(struct page *page, uint64_t number)
         if (number >= history->next)
             return history->next;
         const struct kv_change *change = kv_history_at(history, number);
-        if (is_wanted(page->question, kv_change_key(change)))
+        if (change->kind != KV_CHANGE_RENEWED && is_wanted(page->question, kv_change_key(change)))
             return number;
         page->looked += sizeof *change + change->key_size;
     }

@@ -150,6 +150,8 @@ static void make_room(struct kv_topics *self, struct kv_topic *topic)
 void kv_topics_add(struct kv_topics *self, uint64_t number, kv_topic_visit *visit, void *context)
 {
     struct span key = kv_change_key(kv_history_at(self->history, number));
+    if (kv_history_at(self->history, number)->kind == KV_CHANGE_RENEWED)
+        return;
     for (size_t i = 0; i <= self->size_count; i++) { /* each size of prefixes, then the key */
         bool is_prefix = i < self->size_count;
         struct wire_topic name = {span_of(key.data, is_prefix ? self->sizes[i] : key.size),

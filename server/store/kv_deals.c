@@ -15,6 +15,7 @@ struct kv_prepared_use {
     struct span key;                /* points into bytes */
     size_t uses;                    /* locks, one for each guard and effect */
     size_t alone;                   /* how many of them are exclusive */
+    size_t writes;                  /* how many of those change the pair */
     uint8_t bytes[];                /* the key */
 };
 
@@ -50,6 +51,12 @@ bool kv_deals_is_kept(const struct kv_deals *self, struct span key, bool changes
     return use != NULL && (changes || use->alone > 0);
 }
 
+bool kv_deals_will_change(const struct kv_deals *self, struct span key)
+{
+    const struct kv_prepared_use *use = find_use(self, key);
+    return use != NULL && use->writes > 0;
+}
+
 bool kv_deals_seek(const struct kv_deals *self, struct span from, bool after, struct span to,
                    struct span *key)
 {
@@ -75,6 +82,7 @@ static void add_use(struct kv_deals *self, const struct kv_prepared_key *key)
     }
     use->uses++;
     use->alone += key->use != KV_USE_READS;
+    use->writes += key->use > KV_USE_HOLDS;
 }
 
 static void drop_use(struct kv_deals *self, const struct kv_prepared_key *key)
@@ -82,6 +90,7 @@ static void drop_use(struct kv_deals *self, const struct kv_prepared_key *key)
     struct kv_prepared_use *use = find_use(self, key->key);
     assert(use != NULL && use->uses > 0);
     use->alone -= key->use != KV_USE_READS;
+    use->writes -= key->use > KV_USE_HOLDS;
     if (--use->uses > 0)
         return;
     RB_REMOVE(kv_prepared_uses, &self->uses, use);

@@ -16,7 +16,7 @@
  *   - A key that a transaction changes is locked exclusively: no other call reads or changes it
  *     before END. A key that it only reads gets a shared lock, unless the pair has an expiry. Then
  *     the lock is exclusive, too, or a reader might find the pair expired before the commit of a
- *     transaction that found it present.
+ *     transaction that found it present. A renewal passes such a lock while the pair is there.
  *   - TRY fixes what END writes: values, sums and versions. Only a TTL counts from END.
  *   - A transaction leaves `open` only when all participants have ended it. A participant that
  *     asked for the decision after that would take it for aborted.
@@ -95,6 +95,8 @@ static inline bool kv_deals_keep(const struct kv_deals *self, struct span key, b
 {
     return self->kept_count != 0 && kv_deals_is_kept(self, key, changes);
 }
+/* Returns true if a prepared part writes or removes the key. */
+bool kv_deals_will_change(const struct kv_deals *self, struct span key);
 /* Finds the first exclusively locked key from `from` (excluded if `after`) up to `to`. Returns
  * false if there is none. */
 bool kv_deals_seek(const struct kv_deals *self, struct span from, bool after, struct span to,

@@ -16,6 +16,9 @@
 #include "wire/base/slots.h"
 #include "wire/kv/watch.h"
 
+/* The kind of a change that no watcher gets. It is recorded since it changes the pairs' hash. */
+#define KV_CHANGE_RENEWED WIRE_EVENT_KINDS
+
 struct kv_change {
     struct wire_place behind; /* the place just after this change */
     const uint8_t *stored;    /* value and head (kv_value.h); valid from first_value on */
@@ -23,7 +26,7 @@ struct kv_change {
     uint64_t expiry;          /* likewise */
     uint32_t stored_size;     /* bytes at stored */
     uint16_t key_size;        /* bytes at key */
-    uint8_t kind;             /* enum wire_event_kind */
+    uint8_t kind;             /* enum wire_event_kind, or KV_CHANGE_RENEWED */
     uint8_t key[];            /* of the pair */
 };
 

@@ -143,6 +143,14 @@ void kv_store_replace(struct kv_store *self, const struct kv_found *found, struc
         replace(self, found, key, value, true);
 }
 
+void kv_store_renew(struct kv_store *self, const struct kv_found *found, struct span key, struct span value)
+{
+    if (self->share.now.phase == WIRE_PHASE_OFFERS)
+        kv_share_note(&self->share, key, value.size); /* the copy has to be renewed, too */
+    replace(self, found, key, value, false);
+    kv_history_note(&self->history, KV_CHANGE_RENEWED, key, span_of(NULL, 0), kv_store_watched_hash(self));
+}
+
 struct span kv_store_stored(struct kv_store *self, struct span key)
 {
     const struct kv_record *change = find_change(self, key, kv_tree_find(&self->active, key));

@@ -97,6 +97,8 @@ struct kv_found kv_store_find(struct kv_store *self, struct span key, bool reads
  * value of no bytes removes the key. */
 void kv_store_replace(struct kv_store *self, const struct kv_found *found, struct span key,
                       struct span value);
+/* Likewise, if only the expiry of an own pair changes. Watchers do not hear of it. */
+void kv_store_renew(struct kv_store *self, const struct kv_found *found, struct span key, struct span value);
 /* False: there is none. The value is good until the next call. */
 bool kv_store_get(struct kv_store *self, struct span key, struct span *value);
 /* Likewise, but also of a pair that has expired. No bytes: there is none. */

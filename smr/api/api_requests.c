@@ -104,8 +104,7 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
     const struct wire_message *m = request->message;
     bool pauses = m->request.kind == WIRE_CALL_PAUSE || m->request.kind == WIRE_CALL_RESUME;
     uint64_t needs = pauses ? WIRE_FEATURE_BACKUP : request->traits.needs;
-    if (request->traits.wants != 0)
-        smr_quest_judge(&self->quest, now, request->traits.wants, out);
+    needs |= smr_quest_want(&self->quest, now, request->traits.wants, out);
     bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
     enum wire_status status = is_order ? smr_quest_judge_order(&self->quest, now, needs, out)
                                        : smr_quest_judge(&self->quest, now, needs, out);

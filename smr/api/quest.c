@@ -201,17 +201,33 @@ static void warn_of_silence(struct smr_quest *self, uint64_t needs, struct smr_o
     }
 }
 
-enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,
-                                 struct smr_out *out)
+static void demand(struct smr_quest *self, wire_time now, uint64_t needs, struct smr_out *out)
 {
-    if ((needs & ~self->used) == 0)
-        return WIRE_STATUS_OK;
     if (demanded(self, now) == 0) {
         self->wanted = 0;
         self->wanted_since = now;
     }
     self->wanted |= needs;
     ask(self, now, out);
+}
+
+uint64_t smr_quest_want(struct smr_quest *self, wire_time now, uint64_t wants, struct smr_out *out)
+{
+    if ((wants & ~self->used) == 0)
+        return 0;
+    demand(self, now, wants, out);
+    uint64_t coming = wants & self->known;
+    for (wire_replica i = 0; i < self->replica_count; i++)
+        coming &= i == self->self.replica ? self->known : self->answers[i].known;
+    return coming;
+}
+
+enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,
+                                 struct smr_out *out)
+{
+    if ((needs & ~self->used) == 0)
+        return WIRE_STATUS_OK;
+    demand(self, now, needs, out);
     bool is_refused = is_overdue(self, now) && has_older_replica(self, needs);
     if (is_overdue(self, now) && !is_refused)
         warn_of_silence(self, needs, out);

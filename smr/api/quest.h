@@ -65,6 +65,9 @@ void smr_quest_lead(struct smr_quest *self, wire_time now, const struct wire_lea
                     struct smr_out *out);
 /* This replica does not lead. */
 void smr_quest_follow(struct smr_quest *self);
+/* Asks for features that a call can do without. Returns those that are about to be in use, which the
+ * call should wait for. */
+uint64_t smr_quest_want(struct smr_quest *self, wire_time now, uint64_t wants, struct smr_out *out);
 /* The status for a call that needs these features: OK, take it; BUSY; MALFORMED. */
 enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,
                                  struct smr_out *out);

@@ -94,6 +94,18 @@ static struct wire_guard guard_of(enum sim_guarded guarded, struct span key,
     return guard;
 }
 
+static void begin_renewal(const struct sim *sim, struct sim_client *client, int place,
+                          struct wire_check *check)
+{
+    check->guard_count = 1;
+    check->guards[0] = (struct wire_guard){
+        .kind = WIRE_GUARD_VERSION, .key = sim_peek_key(), .version = sim->lease.version};
+    check->effects[0] = effect_of(WIRE_EFFECT_LIVE, sim_peek_key(), WIRE_RENEWAL);
+    check->effects[0].life = client->calls[place].life_ms = sim->lease.life_ms;
+    client->calls[place].number = sim->lease.number;
+    client->calls[place].least = sim->lease.version;
+}
+
 void sim_guarded_begin(struct sim *sim, struct sim_client *client, int place,
                        struct client_call *call, struct wire_writer *body)
 {
@@ -127,7 +139,11 @@ void sim_guarded_begin(struct sim *sim, struct sim_client *client, int place,
     client->calls[place].swapped = guarded == SIM_AUDIT && sim->value_count % 2 == 1;
     if (client->calls[place].swapped)
         swap_effects(&check);
-    if (guarded == SIM_LEASE) {
+    client->calls[place].renews = guarded == SIM_LEASE && sim->lease.version != 0 &&
+                                  !sim->workload.peeks_only && sim_chance(sim, 400);
+    if (client->calls[place].renews) {
+        begin_renewal(sim, client, place, &check);
+    } else if (guarded == SIM_LEASE) {
         check.guard_count = 1;
         check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_ABSENT, .key = sim_peek_key()};
         check.effects[0] = effect_of(WIRE_EFFECT_PUT, sim_peek_key(), 0);
@@ -217,6 +233,13 @@ static void take_lease(struct sim *sim, const struct sim_client *client, int pla
                               .life_ms = client->calls[place].life_ms,
                               .invoked = client->calls[place].since,
                               .answered = sim->now};
+    sim->happenings->renewals +=
+        client->calls[place].renews && taken.version == client->calls[place].least;
+    if (taken.number == sim->lease.number) { /* a renewal */
+        if (taken.invoked > sim->lease.invoked)
+            sim->lease = taken;
+        return;
+    }
     bool is_last = taken.version > sim->lease.version;
     const struct sim_lease *earlier = is_last ? &sim->lease : &taken,
                            *later = is_last ? &taken : &sim->lease;

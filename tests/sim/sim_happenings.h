@@ -114,6 +114,7 @@ struct sim_happenings {
     X(looks)                                                                                       \
     X(counts)                                                                                      \
     X(leases)                                                                                      \
+    X(renewals)                                                                                    \
     X(leases_refused)                                                                              \
     X(peeks_found)                                                                                 \
     X(peeks_missed)                                                                                \

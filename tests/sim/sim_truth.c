@@ -38,12 +38,29 @@ static struct sim_change *add_change(struct sim_true_key *key, const struct smr_
     return change;
 }
 
+/* A renewal changes only the expiry of a pair that is still there, so watchers must not hear of it. */
+static bool is_renewed(const struct sim_true_key *key, const struct kv_record *record,
+                       const struct smr_moment *moment)
+{
+    struct kv_head head;
+    if (record == NULL || key->expiry <= moment->log_time_ms)
+        return false;
+    const struct span value = kv_value_read(record->value, &head);
+    return head.version == key->version && head.expiry != 0 &&
+           wire_hash(value) == key->changes[key->count - 1].value_hash;
+}
+
 /* record: the key's pair after the command, or NULL. */
 static void compare(struct sim_true_key *key, const struct kv_record *record,
                     const struct smr_moment *moment)
 {
     if (key->hash == (record == NULL ? 0 : record->hash))
         return;
+    if (is_renewed(key, record, moment)) {
+        key->hash = record->hash;
+        key->expiry = kv_value_expiry(record->value);
+        return;
+    }
     if (key->expiry != 0 && key->expiry <= moment->log_time_ms)
         add_change(key, moment, WIRE_EVENT_EXPIRED);
     else if (record == NULL)

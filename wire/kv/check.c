@@ -70,6 +70,14 @@ bool wire_check_changes(const struct wire_check *check)
     return false;
 }
 
+bool wire_check_is_renewal(const struct wire_check *check)
+{
+    const struct wire_effect *effect = check->effects;
+    return check->guard_count == 1 && check->effect_count == 1 &&
+           effect->kind == WIRE_EFFECT_LIVE && effect->amount == WIRE_RENEWAL &&
+           effect->life != WIRE_LIFE_EVER && span_equal(effect->key, check->guards[0].key);
+}
+
 bool wire_check_key(const struct wire_check *check, size_t index, struct span *key)
 {
     if (index < check->guard_count)

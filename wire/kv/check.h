@@ -11,7 +11,12 @@
  *
  * Each pair has a *version*, the place in the log of the command that wrote it. A later write has a
  * higher one, whatever the key. Pairs from before the group used versions have version 0. A *life*
- * is a TTL, in milliseconds of log time. */
+ * is a TTL, in milliseconds of log time.
+ *
+ * A *renewal* has one guard, and one LIVE of the same key whose amount is WIRE_RENEWAL. If the pair
+ * has a TTL, that is no write: it keeps the version, wakes no watcher, and does not wait for
+ * transactions that only read the key. Older programs ignore the amount, and so does a group until
+ * it uses the feature RENEWALS: there a renewal is a write, so that a holder never has to wait. */
 #ifndef MADKV_WIRE_CHECK_H
 #define MADKV_WIRE_CHECK_H
 
@@ -46,11 +51,13 @@ enum wire_effect_kind {
 #define WIRE_LIFE_KEEP UINT64_MAX                          /* the pair keeps its TTL */
 #define WIRE_LIFE_MS_MAX (100ull * 366 * 24 * 3600 * 1000) /* longer: refused */
 
+#define WIRE_RENEWAL INT64_MIN
+
 struct wire_effect {
     enum wire_effect_kind kind; /* what is done */
     struct span key;            /* to which key */
     struct span value;          /* of PUT */
-    int64_t amount;             /* of ADD */
+    int64_t amount;             /* of ADD; of LIVE: see WIRE_RENEWAL */
     uint64_t life;              /* of PUT, ADD and LIVE: milliseconds, or one of the two above */
 };
 
@@ -70,6 +77,7 @@ static inline bool wire_effect_changes(enum wire_effect_kind kind)
 const char *wire_check_fault(const struct wire_check *check);
 /* Returns true if one of its effects writes. */
 bool wire_check_changes(const struct wire_check *check);
+bool wire_check_is_renewal(const struct wire_check *check);
 /* The keys of guards and effects: index counts up from 0, false at the end. */
 bool wire_check_key(const struct wire_check *check, size_t index, struct span *key);
 

@@ -36,7 +36,8 @@
     X(DOUBT, 19)    /* the messages SOUNDNESS and ROOM, and the order KEEP; no command needs it */ \
     X(TRIM,                                                                                        \
       20) /* a full session table drops large answers, not sessions (smr/applier/session.h) */     \
-    X(DATES, 21) /* of managers: the order SET of the access list (wire/auth/access.h) */
+    X(DATES, 21)    /* of managers: the order SET of the access list (wire/auth/access.h) */       \
+    X(RENEWALS, 22) /* a renewal keeps its pair's version (wire/kv/check.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),

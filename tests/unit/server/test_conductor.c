@@ -430,6 +430,17 @@ TEST_LOOP(test_participant_asks_the_home_about_a_part_that_stays_prepared_and_en
     ck_assert(wire_deal_equal(&ended, &prepared) && yes == (_i == 1));
 }
 
+TEST(test_transaction_leaves_the_queue_at_home_when_its_next_partition_is_silent)
+{
+    struct locked locked = {.is_silent = true};
+    begin_patient_deal();
+    for (int i = 1; i <= 2; i++) { /* these find the partition silent */
+        conduct(CALL + i, false);
+        live(&locked, 1500 * WIRE_MS);
+    }
+    ck_assert_int_eq(locked.busy, 3);
+}
+
 TEST(test_no_transaction_begins_while_its_partition_is_silent)
 {
     struct locked locked = {.is_silent = true};

@@ -1,5 +1,6 @@
 /* Budgets that count what a command does: its answer, and the values that it copies. */
 #include "smr/api/api.h"
+#include "smr/api/quest.h"
 #include "smr/applier/applier.h"
 #include "smr/calls.h"
 #include "smr/memory/memory_base.h"
@@ -347,6 +348,19 @@ TEST(test_leader_seeks_the_feature_that_the_session_table_wants)
         wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &use));
     ck_assert(use.kind == WIRE_CALL_USE && (use.number & WIRE_FEATURE_TRIM) != 0);
     stand_free(api);
+}
+
+TEST(test_call_waits_for_a_feature_that_it_wants_only_if_all_replicas_know_it)
+{
+    struct smr_quest quest = {
+        .replica_count = 3, .known = WIRE_FEATURES_KNOWN, .self.role = WIRE_ROLE_API};
+    struct smr_out out = {0};
+    quest.answers[1].known = WIRE_FEATURES_KNOWN;
+    ck_assert_uint_eq(smr_quest_want(&quest, WIRE_SECOND, WIRE_FEATURE_RENEWALS, &out), 0);
+    quest.answers[2].known = WIRE_FEATURES_KNOWN;
+    ck_assert_uint_eq(smr_quest_want(&quest, WIRE_SECOND, WIRE_FEATURE_RENEWALS, &out),
+                      WIRE_FEATURE_RENEWALS);
+    smr_out_free(&out);
 }
 
 TEST_LOOP(test_only_the_answer_to_a_read_may_be_replaced_at_the_door, 0, 2)
