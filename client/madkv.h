@@ -12,7 +12,8 @@
  * valid until the next call on it, other than madkv_start.
  *
  * A handle belongs to one thread at a time; a process may have many, and threads that call at the same time want one
- * each. The library starts no thread but for looking up hosts that are given by name, all of whose addresses it tries.
+ * each. The library starts a thread for each handle that takes locks or leases, and others for looking up hosts that are
+ * given by name, all of whose addresses it tries. They run no code of the program.
  * It touches neither signals nor stdio; writing to the network never raises SIGPIPE. A program may close it with dlclose
  * at any moment after madkv_close. If memory runs out, the call ends with MADKV_HUNG_UP.
  *
@@ -263,7 +264,8 @@ enum madkv_outcome madkv_get_item(struct madkv *kv, const void *key, size_t key_
 
 /* --- locks ------------------------------------------------------------------------------------
  *
- * A lock is a key with a TTL, which its holder renews. If the holder dies, the lock is free after the TTL. A holder that was
+ * A lock is a key with a TTL. A thread of the library renews it until it is released, also while the program computes,
+ * blocks or hangs. If the holder dies, the lock is free after the TTL. A holder that was
  * only stopped may wake up after the next one began. So a holder adds madkv_lock_guard to its checks, and passes
  * madkv_lock_token to other systems, which refuse tokens lower than the highest that they have seen.
  *
@@ -297,24 +299,24 @@ struct madkv_locking {
 
 /* Takes the lock, after all who waited for it before. MADKV_OK: *lock is the caller's, to be released. Else *lock is NULL;
  * MADKV_LATE: others kept it for wait_ms. If a failed call may have written the key, the handle deletes it when the service
- * answers again and the program is in the library. */
+ * answers again. */
 enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what, struct madkv_lock **lock);
-/* Renews the lock if that is due, and else returns at once. True: it is held; call again within *next_ms. False: it is lost
- * for good, because its key was changed or was not renewed in time. Never waits past the moment when the lock is lost. */
+/* Returns true if the lock is still held, and never waits. To hear of a loss in time, call it again within *next_ms. A lock
+ * is lost for good if its key was changed, or the library could not renew it in time. */
 bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms);
 /* The fencing token: higher than that of each earlier holder of this lock. */
 uint64_t madkv_lock_token(const struct madkv_lock *lock);
 /* A guard for madkv_check that holds only while no later holder can have the lock. It points into the lock. */
 struct madkv_guard madkv_lock_guard(const struct madkv_lock *lock);
 /* Frees the lock for the next holder; *lock becomes NULL. True: it was held until now. If the service does not answer within
- * the TTL or a second, the key is left to expire. */
+ * the handle's time-out or 10 seconds, a notice says so, and the handle goes on trying until it is closed. */
 bool madkv_lock_release(struct madkv_lock **lock);
 
 /* --- leases -----------------------------------------------------------------------------------
  *
  * A lease is a key with a TTL that the handle writes, renews, and deletes in the end: it is there while the program lives. A
- * lock is a lease that waits for its turn. The functions here return at once, so they also suit an event loop. The handle
- * works for its leases whenever the program is in the library. After each renewal and each change of a state, madkv_wait hands
+ * lock is a lease that waits for its turn. The functions here return at once, so they also suit an event loop. The handle's
+ * own thread works for them, as for locks. After each renewal and each change of a state, madkv_wait hands
  * out a result with the op MADKV_LEASE and the lease's number as `call`. After a fork leases stay the parent's.
  *
  *     struct madkv_leasing what = {.key = "workers/3", .key_size = 9, .value = "web-3:80", .value_size = 8};
@@ -351,7 +353,8 @@ enum madkv_lease_state {
 
 struct madkv_lease_status {
     enum madkv_lease_state state; /* which */
-    enum madkv_outcome outcome;   /* of FAILED: as of madkv_lock_acquire; madkv_problem says why */
+    enum madkv_outcome outcome;   /* of FAILED: as of madkv_lock_acquire; madkv_problem says why.
+                                   * Of RELEASED: MADKV_UNKNOWN until the service has confirmed the delete */
     int64_t valid_ms;             /* of HELD: it is lost unless it is renewed in that time */
     uint64_t token;               /* from HELD on: the fencing token */
     struct madkv_bytes value;     /* of the key, for a guard; good until madkv_lease_put or madkv_lease_forget */
@@ -361,6 +364,9 @@ struct madkv_lease_status {
 
 /* Begins a lease; all arguments are copied. MADKV_OK: *lease is its number, which a call may have, too. */
 enum madkv_outcome madkv_lease_start(struct madkv *kv, const struct madkv_leasing *what, uint64_t *lease);
+/* Likewise, but not for a lock, and only if the key is absent: else the lease fails with MADKV_LATE. If it fails with
+ * MADKV_UNKNOWN, the key may stay until its TTL ends. */
+enum madkv_outcome madkv_lease_create(struct madkv *kv, const struct madkv_leasing *what, uint64_t *lease);
 /* False: there is no such lease; likewise below. */
 bool madkv_lease_status(struct madkv *kv, uint64_t lease, struct madkv_lease_status *status);
 /* Begins to give the key of a lease that is no lock another value. */
@@ -369,6 +375,14 @@ enum madkv_outcome madkv_lease_put(struct madkv *kv, uint64_t lease, const void 
 bool madkv_lease_release(struct madkv *kv, uint64_t lease);
 /* Releases it, and gives up its number: no result of it comes any more. Each lease ends so. */
 bool madkv_lease_forget(struct madkv *kv, uint64_t lease);
+
+/* What any thread may read of a lease, by atomic loads and without the handle. */
+struct madkv_lease_view {
+    int64_t valid_until_us; /* it is lost at that time of CLOCK_BOOTTIME, unless it is renewed before; 0: it is lost */
+    uint64_t version;       /* of its key, for a guard */
+};
+/* Has the library keep *view current, from the moment that the lease is held until its release. */
+bool madkv_lease_show(struct madkv *kv, uint64_t lease, struct madkv_lease_view *view);
 
 /* Blocks like madkv_lock_acquire, but can also take a lease, or name the holder. Use madkv_lock_renew and
  * madkv_lock_release on the result. */
@@ -480,7 +494,7 @@ struct madkv_watching {
 
 enum madkv_event_kind {
     MADKV_EVENT_PAIR,    /* this pair is there. Changes of keys that were listed may come between */
-    MADKV_EVENT_PUT,     /* a command wrote it, or gave it another TTL */
+    MADKV_EVENT_PUT,     /* a command wrote it, or gave it another TTL; the renewal of a lease does not count */
     MADKV_EVENT_REMOVED, /* a command removed it */
     MADKV_EVENT_EXPIRED, /* its TTL ended; reads may miss it up to a second sooner */
     MADKV_EVENT_CURRENT, /* the list is complete, and all changes were told that any client had been answered for before the

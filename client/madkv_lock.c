@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+enum { ASK_AGAIN_MS = 500 }; /* so that a holder hears of a loss within a second */
+
 struct madkv_lock {
     struct madkv *kv;         /* has the lease */
     uint64_t lease;           /* its number; after a fork the child's handle does not know it */
@@ -11,39 +13,35 @@ struct madkv_lock {
     uint8_t bytes[];          /* the key, then the value */
 };
 
-static bool is_undecided(const struct lease *lease)
+/* Waits until the lease is held or has ended, and keeps the results of other calls for madkv_wait.
+ * Returns false if the watched descriptor hung up, or memory ran out. */
+static bool await_decision(struct madkv *kv, uint64_t number, struct madkv_lease_status *status)
 {
-    return lease->state == LEASE_WAITING || lease->state == LEASE_ENDING;
-}
-
-static bool is_renewing(const struct lease *lease)
-{
-    return lease->state == LEASE_HELD && lease->flight != LEASE_IDLE;
-}
-
-/* Works while the condition holds, and keeps the results of other calls for madkv_wait. Returns
- * false if the watched descriptor hung up. */
-static bool work_while(struct madkv *kv, uint64_t number, bool (*holds)(const struct lease *))
-{
-    const struct lease *lease = leases_find(kv, number)->lease;
     struct client_done done;
-    enum handle_event event = HANDLE_BUSY;
-    leases_advance(kv);
-    while (event != HANDLE_HUNG && holds(lease))
-        if ((event = handle_work(kv, WIRE_NEVER, &done)) == HANDLE_RESULT)
+    while (madkv_lease_status(kv, number, status)) {
+        if (status->state != MADKV_LEASE_WAITING && status->state != MADKV_LEASE_ENDING) {
+            handle_arm(kv);
+            return true;
+        }
+        const enum handle_event event = handle_work(kv, WIRE_NEVER, &done);
+        if (event == HANDLE_RESULT)
             handle_keep(kv, &done);
-    handle_arm(kv);
-    return event != HANDLE_HUNG;
+        if (event == HANDLE_HUNG) {
+            handle_hung_up(kv);
+            break;
+        }
+    }
+    return false;
 }
 
-static struct madkv_lock *lock_new(struct madkv *kv, const struct handle_lease *held)
+static struct madkv_lock *lock_new(struct madkv *kv, uint64_t number, struct span key,
+                                   const struct madkv_lease_status *status)
 {
-    const struct span key = queue_span(&held->lease->key);
-    const struct span value = wire_writer_span(&held->lease->value);
+    const struct madkv_bytes value = status->value;
     struct madkv_lock *self = wire_alloc(sizeof *self + key.size + value.size);
     *self = (struct madkv_lock){.kv = kv,
-                                .lease = held->number,
-                                .token = held->lease->token,
+                                .lease = number,
+                                .token = status->token,
                                 .guard = {.kind = MADKV_HAS_VALUE,
                                           .key = self->bytes,
                                           .key_size = key.size,
@@ -58,20 +56,16 @@ static struct madkv_lock *lock_new(struct madkv *kv, const struct handle_lease *
 static enum madkv_outcome acquire(struct madkv *kv, const struct madkv_leasing *what,
                                   struct madkv_lock **lock)
 {
-    struct handle_lease *own;
-    enum madkv_outcome outcome = leases_start(kv, what, &own);
+    struct madkv_lease_status status;
+    uint64_t number;
+    enum madkv_outcome outcome = leases_start(kv, what, LEASES_BLOCKING, &number);
     if (outcome != MADKV_OK)
         return outcome;
-    const uint64_t number = own->number;
-    own->lease->is_paused = true;
-    outcome = work_while(kv, number, is_undecided) ? MADKV_OK : handle_hung_up(kv);
-    own = leases_find(kv, number);
-    if (outcome == MADKV_OK && own->lease->state == LEASE_FAILED)
-        outcome = leases_explain(kv, own->lease);
+    outcome = await_decision(kv, number, &status) ? status.outcome : MADKV_HUNG_UP;
     if (outcome == MADKV_OK)
-        *lock = lock_new(kv, own);
+        *lock = lock_new(kv, number, span_of(what->key, what->key_size), &status);
     else
-        leases_forget(kv, own);
+        madkv_lease_forget(kv, number);
     return outcome;
 }
 
@@ -97,21 +91,11 @@ enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locki
 
 bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
 {
-    *next_ms = 0;
-    HANDLE_ENTER(lock->kv, false);
-    struct handle_lease *own = leases_find(lock->kv, lock->lease);
-    if (own == NULL)
-        return false;
-    struct lease *lease = own->lease;
-    lease->is_paused = false;
-    leases_touch(lock->kv, own);
-    leases_advance(lock->kv);
-    lease->is_paused = true;
-    work_while(lock->kv, lock->lease, is_renewing);
-    const wire_time left =
-        wire_time_min(lease_renewal_due(lease), lease_valid_until(lease)) - client_clock();
-    *next_ms = left <= 0 ? 0 : (left + WIRE_MS - 1) / WIRE_MS;
-    return lease->state == LEASE_HELD && client_clock() < lease_valid_until(lease);
+    struct madkv_lease_status status;
+    const bool is_held =
+        madkv_lease_status(lock->kv, lock->lease, &status) && status.state == MADKV_LEASE_HELD;
+    *next_ms = !is_held ? 0 : status.valid_ms < ASK_AGAIN_MS ? status.valid_ms + 1 : ASK_AGAIN_MS;
+    return is_held;
 }
 
 uint64_t madkv_lock_token(const struct madkv_lock *lock)
@@ -127,15 +111,10 @@ struct madkv_guard madkv_lock_guard(const struct madkv_lock *lock)
 static bool release(struct madkv *kv, uint64_t number)
 {
     HANDLE_ENTER(kv, false);
-    struct handle_lease *own = leases_find(kv, number);
-    if (own == NULL)
-        return false;
-    const struct lease *lease = own->lease;
-    leases_release(kv, own);
-    work_while(kv, number, is_undecided);
-    const bool was_held = lease->was_held;
-    leases_forget(kv, leases_find(kv, number));
-    return was_held;
+    struct madkv_lease_status status = {0};
+    if (madkv_lease_release(kv, number))
+        await_decision(kv, number, &status);
+    return madkv_lease_forget(kv, number) && status.was_held;
 }
 
 bool madkv_lock_release(struct madkv_lock **lock)

@@ -21,12 +21,14 @@ static void explain(struct madkv *kv)
              HANDLE_NO_MEMORY ": writes in flight may or may not be applied");
 }
 
-static void rescue(void)
+void handle_run_out_of_memory(void)
 {
     struct handle_rescue *own = pthread_getspecific(innermost);
     if (own == NULL)
         return;
     struct madkv *kv = own->kv;
+    if (kv == NULL)
+        longjmp(own->to, 1);
     kv->is_broken = true;
     explain(kv);
     if (kv->options.notice != NULL)
@@ -38,7 +40,7 @@ void handle_watch_memory(void)
 {
     has_key = pthread_key_create(&innermost, NULL) == 0;
     if (has_key)
-        wire_on_no_memory(rescue);
+        wire_on_no_memory(handle_run_out_of_memory);
 }
 
 bool handle_enter(struct madkv *kv, struct handle_rescue *own)
@@ -50,6 +52,12 @@ bool handle_enter(struct madkv *kv, struct handle_rescue *own)
     if (kv->is_broken)
         explain(kv);
     return !kv->is_broken;
+}
+
+bool handle_enter_thread(struct handle_rescue *own)
+{
+    own->kv = NULL;
+    return !has_key || pthread_setspecific(innermost, own) == 0;
 }
 
 void handle_leave(struct handle_rescue *own)

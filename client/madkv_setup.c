@@ -8,7 +8,13 @@
 
 static bool is_in_use(const struct madkv *kv)
 {
-    return kv->in_flight > 0 || kv->open_watches > 0 || kv->leases.count > 0 || kv->is_looped;
+    return kv->in_flight > 0 || kv->open_watches > 0 || kv->leases > 0 || kv->is_looped;
+}
+
+static void disconnect(struct madkv *kv)
+{
+    client_net_destroy(&kv->net);
+    renewer_stop(&kv->renewer);
 }
 
 enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file)
@@ -21,7 +27,7 @@ enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file)
     struct wire_keys *keys = key_files_read(key_file, false, problem);
     if (keys == NULL)
         return handle_invalid(kv, problem);
-    client_net_destroy(&kv->net);
+    disconnect(kv);
     wire_keys_free(&kv->keys);
     kv->config.keys = kv->keys = keys;
     kv->net = client_net_new(&kv->config);
@@ -41,7 +47,7 @@ enum madkv_outcome madkv_expect_cluster(struct madkv *kv, const char *cluster)
         return handle_invalid(kv, problem);
     }
     struct client_cache *cache = client_cache_new();
-    client_net_destroy(&kv->net);
+    disconnect(kv);
     client_cache_unref(&kv->config.cache);
     kv->config.cache = cache;
     kv->net = client_net_new(&kv->config);
@@ -51,7 +57,7 @@ enum madkv_outcome madkv_expect_cluster(struct madkv *kv, const char *cluster)
 void client_service_call_partition(struct madkv *kv, uint32_t partition)
 {
     handle_part_from_parent(kv);
-    client_net_destroy(&kv->net);
+    disconnect(kv);
     kv->config.core.partition = partition;
     kv->net = client_net_new(&kv->config);
 }

@@ -39,8 +39,22 @@ static void add_children(struct processes *self, int parent)
     globfree(&lists);
 }
 
+static bool has_heard(int process, int number)
+{
+    char line[256];
+    unsigned long long ignored = 0;
+    snprintf(line, sizeof line, "/proc/%d/status", process);
+    FILE *status = number != 0 && getpgid(process) == getpgrp() ? fopen(line, "re") : NULL;
+    if (status == NULL)
+        return false;
+    while (fgets(line, sizeof line, status) != NULL && sscanf(line, "SigIgn: %llx", &ignored) != 1)
+        continue;
+    fclose(status);
+    return (ignored >> (number - 1) & 1) == 0;
+}
+
 /* Lists them all before it signals any: a process that dies hands its children over. */
-static bool signal_below(int number, bool is_deep)
+static bool signal_below(int number, int heard, bool is_deep)
 {
     struct processes found = {0};
     bool has_signalled = false;
@@ -48,19 +62,19 @@ static bool signal_below(int number, bool is_deep)
     for (size_t i = 0; is_deep && i < found.count; i++)
         add_children(&found, found.ids[i]);
     for (size_t i = 0; i < found.count; i++)
-        has_signalled = kill(found.ids[i], number) == 0 || has_signalled;
+        has_signalled |= !has_heard(found.ids[i], heard) && kill(found.ids[i], number) == 0;
     free(found.ids);
     return has_signalled;
 }
 
-void descendants_signal(int number)
+void descendants_signal(int number, int heard)
 {
-    signal_below(number, true);
+    signal_below(number, heard, true);
 }
 
 void descendants_kill(void)
 {
-    descendants_signal(SIGKILL);
-    while (signal_below(SIGKILL, false))
+    descendants_signal(SIGKILL, 0);
+    while (signal_below(SIGKILL, 0, false))
         wait(NULL);
 }

@@ -1,8 +1,13 @@
-/* Two processes do the work. The first only passes signals on to the second, the supervisor, which
+/* Two processes do the work. The first only reports signals to the second, the supervisor, which
  * holds the key and runs the command. If either is killed, the other ends all processes of the
- * command: none may work on when the next holder begins. */
+ * command: none may work on when the next holder begins.
+ *
+ * The command stays in their process group, so it keeps the terminal. A signal that both of them get
+ * was sent to the whole job, as by Ctrl-C, `kill %1` or systemd, so the command has it already. The
+ * supervisor has another name, so that `pkill madkv-client` reaches only the first. */
 #include "client/cli/lock_command.h"
 
+#include <bsd/unistd.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -26,6 +31,17 @@
 enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127, EXIT_SIGNALLED = 128 };
 
 #define GRACE_MAX (5 * WIRE_SECOND) /* from SIGTERM to SIGKILL, or a tenth of the TTL */
+#define REPORT SIGRTMIN /* from the first process; its value is the signal that came there */
+#define SPREAD_TIME (100 * WIRE_MS) /* in which a sender signals all processes of a job */
+#define REPORT_TIME WIRE_SECOND     /* in which the first process reports a signal */
+#define LEAVE_TIME WIRE_SECOND      /* that a release waits for the service after a signal */
+
+/* A signal that is yet to be passed on. */
+struct arrival {
+    bool at_first;      /* the first process got it */
+    bool at_supervisor; /* the supervisor got it */
+    wire_time due;      /* when it is passed on; 0: it has not come */
+};
 
 struct supervisor {
     const struct madkv_leasing *what; /* it holds */
@@ -38,26 +54,41 @@ struct supervisor {
     pid_t first;                      /* the process that started this one */
     pid_t command;                    /* 0: it does not run */
     int command_status;               /* as waitpid gave it */
-    int owed;          /* the last signal that only the command got; 0: there is none */
-    wire_time kill_at; /* the command got SIGTERM, and gets SIGKILL then; else WIRE_NEVER */
-    wire_time say_at;  /* it says then that the command left processes behind; or WIRE_NEVER */
+    struct arrival arrivals[NSIG];    /* by the signal's number */
+    int ending;          /* the last signal that this process does not ignore; 0: none came */
+    int owed;            /* the last signal, until the command's other processes have it; or 0 */
+    bool is_owed_to_job; /* that signal was sent to the whole job */
+    wire_time kill_at;   /* the command got SIGTERM, and gets SIGKILL then; else WIRE_NEVER */
+    wire_time say_at;    /* it says then that the command left processes behind; or WIRE_NEVER */
 };
 
-/* The terminal sends Ctrl-C and Ctrl-\ to all of these processes by itself. */
-static bool is_passed_on(int number, int code)
+static bool is_ignored(int number)
 {
-    return number != SIGCHLD && !(code == SI_KERNEL && (number == SIGINT || number == SIGQUIT));
+    struct sigaction action;
+    return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+static void note_signal(struct supervisor *self, const struct signalfd_siginfo *came)
+{
+    const bool is_report = (int)came->ssi_signo == REPORT;
+    const int number = is_report ? came->ssi_int : (int)came->ssi_signo;
+    if (number <= 0 || number >= NSIG || number == SIGCHLD)
+        return;
+    struct arrival *arrival = &self->arrivals[number];
+    if (is_report ? !arrival->at_first : arrival->due == 0)
+        arrival->due = client_clock() + (is_report ? SPREAD_TIME : REPORT_TIME);
+    *(is_report ? &arrival->at_first : &arrival->at_supervisor) = true;
+    self->ending = is_ignored(number) ? self->ending : number;
 }
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
-/* Works for the lease until something happens, or until that moment. Returns the signal that came;
- * its number is 0 if none did. */
-static struct signalfd_siginfo wait_until(struct supervisor *self, wire_time moment)
+/* Sleeps until the lease changes or a signal comes, or until that moment. */
+static void wait_until(struct supervisor *self, wire_time moment)
 {
     struct pollfd ready[] = {{.fd = self->signals, .events = POLLIN},
                              {.fd = madkv_descriptor(self->kv), .events = POLLIN}};
-    struct signalfd_siginfo came = {0};
+    struct signalfd_siginfo came;
     struct madkv_result result;
     const wire_time left = wire_time_min(moment, client_clock() + WIRE_SECOND) - client_clock();
     poll(ready, 2, left < 0 ? 0 : (int)(left / WIRE_MS) + 1);
@@ -68,25 +99,21 @@ static struct signalfd_siginfo wait_until(struct supervisor *self, wire_time mom
         self->status = (struct madkv_lease_status){MADKV_LEASE_FAILED, .outcome = MADKV_HUNG_UP};
     if (self->status.state == MADKV_LEASE_HELD)
         self->valid_until = asked + self->status.valid_ms * WIRE_MS;
-    if (read(self->signals, &came, sizeof came) < 0)
-        came.ssi_signo = 0;
-    return came;
+    while (read(self->signals, &came, sizeof came) > 0)
+        note_signal(self, &came);
 }
 
-/* Returns true if the key was held until now. A signal ends the wait for the service. */
+/* Returns true if the key was held until now. A signal shortens the wait for the service. */
 static bool release(struct supervisor *self)
 {
     madkv_lease_release(self->kv, self->lease);
-    uint32_t number = 0;
-    while (self->status.state < MADKV_LEASE_RELEASED && (number == 0 || number == SIGCHLD))
-        number = wait_until(self, WIRE_NEVER).ssi_signo;
+    wire_time end = WIRE_NEVER;
+    while (self->status.state < MADKV_LEASE_RELEASED && client_clock() < end) {
+        if (self->ending != 0 && end == WIRE_NEVER)
+            end = client_clock() + LEAVE_TIME;
+        wait_until(self, end);
+    }
     return self->status.was_held;
-}
-
-static bool is_ignored(int number)
-{
-    struct sigaction action;
-    return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
 /* A signal ends the wait and the program, after it has left the queue. */
@@ -95,10 +122,9 @@ static enum madkv_outcome acquire(struct supervisor *self)
     const enum madkv_outcome outcome = madkv_lease_start(self->kv, self->what, &self->lease);
     while (outcome == MADKV_OK && (self->status.state == MADKV_LEASE_WAITING ||
                                    self->status.state == MADKV_LEASE_ENDING)) {
-        int number = (int)wait_until(self, WIRE_NEVER).ssi_signo;
-        if (getppid() != self->first)
-            number = SIGTERM;
-        else if (number == 0 || number == SIGCHLD || is_ignored(number))
+        wait_until(self, WIRE_NEVER);
+        const int number = getppid() != self->first ? SIGTERM : self->ending;
+        if (number == 0)
             continue;
         release(self);
         madkv_close(&self->kv);
@@ -132,6 +158,12 @@ static void become_command(char *const *command, pid_t parent, const sigset_t *m
                  command[0], strerror(errno));
 }
 
+/* A shell's background jobs ignore Ctrl-C and Ctrl-\, so they get SIGTERM in their place. */
+static int for_others(int number)
+{
+    return number == SIGINT || number == SIGQUIT ? SIGTERM : number;
+}
+
 /* Reaps the processes that have ended. Returns false if none is left. */
 static bool reap(struct supervisor *self)
 {
@@ -142,7 +174,7 @@ static bool reap(struct supervisor *self)
             self->command = 0;
             self->command_status = status;
             self->say_at = client_clock() + WIRE_SECOND;
-            if (WIFEXITED(status) && self->owed != SIGTERM)
+            if (WIFEXITED(status) && for_others(self->owed) != SIGTERM)
                 self->owed = 0; /* the command has handled it, as a reload or the like */
         }
     }
@@ -150,19 +182,29 @@ static bool reap(struct supervisor *self)
 }
 
 /* The command alone gets a signal, so that it can end its processes in order. Those that it leaves
- * behind get the signal afterwards; in place of Ctrl-C, which a shell's background jobs ignore,
- * they get SIGTERM. */
-static void pass_on(struct supervisor *self, const struct signalfd_siginfo *came)
+ * behind get the signal afterwards. Returns when it has to be called next. */
+static wire_time pass_on(struct supervisor *self)
 {
-    const int number = (int)came->ssi_signo;
-    if (number != 0 && number != SIGCHLD)
-        self->owed = number == SIGINT || number == SIGQUIT ? SIGTERM : number;
-    if (number != 0 && self->command != 0 && is_passed_on(number, came->ssi_code))
-        kill(self->command, number);
+    wire_time due = WIRE_NEVER;
+    for (int number = 1; number < NSIG; number++) {
+        const struct arrival arrival = self->arrivals[number];
+        if (arrival.due == 0)
+            continue;
+        if (client_clock() < arrival.due) {
+            due = wire_time_min(due, arrival.due);
+            continue;
+        }
+        self->arrivals[number] = (struct arrival){0};
+        self->owed = number;
+        self->is_owed_to_job = arrival.at_first && arrival.at_supervisor;
+        if (self->command != 0 && !(self->is_owed_to_job && getpgid(self->command) == getpgrp()))
+            kill(self->command, number);
+    }
     if (self->command == 0 && self->owed != 0) {
-        descendants_signal(self->owed);
+        descendants_signal(for_others(self->owed), self->is_owed_to_job ? self->owed : 0);
         self->owed = 0;
     }
+    return due;
 }
 
 /* Sends SIGTERM so early that SIGKILL comes before the key can expire. Returns when it has to be
@@ -176,7 +218,7 @@ static wire_time end_in_time(struct supervisor *self)
         now < self->valid_until - grace && getppid() == self->first)
         return self->valid_until - grace;
     if (self->kill_at == WIRE_NEVER) {
-        descendants_signal(SIGTERM);
+        descendants_signal(SIGTERM, 0);
         self->kill_at = wire_time_min(now + grace, self->valid_until);
     }
     return self->kill_at;
@@ -184,15 +226,15 @@ static wire_time end_in_time(struct supervisor *self)
 
 static void supervise(struct supervisor *self)
 {
-    struct signalfd_siginfo came = {0};
+    memset(self->arrivals, 0, sizeof self->arrivals); /* ignored signals from before the command */
     while (reap(self) && client_clock() < self->kill_at) {
-        pass_on(self, &came);
+        const wire_time due = pass_on(self);
         if (client_clock() >= self->say_at) {
             wire_say("waiting for processes that the command left behind, with the %s '%s'",
                      self->noun, (const char *)self->what->key);
             self->say_at = WIRE_NEVER;
         }
-        came = wait_until(self, wire_time_min(end_in_time(self), self->say_at));
+        wait_until(self, wire_time_min(wire_time_min(end_in_time(self), due), self->say_at));
     }
     descendants_kill();
 }
@@ -228,6 +270,8 @@ static int run_supervisor(struct supervisor *self, struct madkv_options options,
     options.watch = false; /* stdout is the command's: the key stays when its reader leaves */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, SIGCHLD);
+    prctl(PR_SET_NAME, "supervisor");
+    setproctitle("-supervisor of process %d", (int)self->first);
     if (madkv_open(&options, &self->kv, &problem) != MADKV_OK)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
     const enum madkv_outcome outcome = acquire(self);
@@ -247,15 +291,14 @@ static int run_supervisor(struct supervisor *self, struct madkv_options options,
 
 /* --- the first process ------------------------------------------------------------------------ */
 
-/* Passes signals on, and ends as the supervisor does. */
+/* Reports signals, and ends as the supervisor does. */
 static int follow(pid_t supervisor, const sigset_t *signals)
 {
     int status;
     while (waitpid(supervisor, &status, WNOHANG) != supervisor) {
-        siginfo_t came;
-        const int number = sigwaitinfo(signals, &came);
-        if (number > 0 && is_passed_on(number, came.si_code))
-            kill(supervisor, number);
+        const int number = sigwaitinfo(signals, NULL);
+        if (number > 0)
+            sigqueue(supervisor, REPORT, (union sigval){.sival_int = number});
     }
     if (WIFEXITED(status))
         return WEXITSTATUS(status);
@@ -270,6 +313,7 @@ int lock_command_run(const struct madkv_options *options, const struct madkv_lea
     static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     sigset_t signals, before;
     sigemptyset(&signals);
+    sigaddset(&signals, REPORT);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         sigaddset(&signals, numbers[i]);
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, the kernel drops the command's status */

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <bsd/unistd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -368,6 +369,7 @@ static bool is_shell(void)
 
 int main(int argc, char **argv)
 {
+    setproctitle_init(argc, argv, environ); /* for the supervisor in lock_command.c */
     wire_say_as("madkv-client", NULL);
     int first = parse_flags(argc, argv);
     signal(SIGPIPE, SIG_IGN); /* a reader that is gone shows as an error of write */

@@ -11,10 +11,12 @@ enum {
     RENEWALS_PER_TTL = 4, /* so a holder outlasts an outage of more than half of the TTL */
     RANDOM_DIGITS = 32,   /* so many digits end a lock's value, behind a '#' */
 };
-#define RETRY_TIME (50 * WIRE_MS)       /* the pause after a failed call */
-#define ANSWER_TIME_MIN WIRE_SECOND     /* the least time for an answer, however short the wait */
-#define ONE_TRY_TIME (10 * WIRE_SECOND) /* the time for one try, if calls have no timeout */
-#define LEAVE_TIME (250 * WIRE_MS)      /* a failure is told after the deletes, or after this */
+#define RETRY_TIME (50 * WIRE_MS)        /* the pause after a failed call */
+#define ANSWER_TIME_MIN WIRE_SECOND      /* the least time for an answer, however short the wait */
+#define ONE_TRY_TIME (10 * WIRE_SECOND)  /* the time for one try, if calls have no timeout */
+#define LEAVE_TIME (250 * WIRE_MS)       /* a failure is told after the deletes, or after this */
+#define ENTRY_TTL_MAX (10 * WIRE_SECOND) /* a dead waiter delays the others no longer */
+#define WATCH_AFTER (100 * WIRE_MS)      /* a shorter turn is not worth a watch */
 
 static wire_time later(wire_time one, wire_time other)
 {
@@ -24,6 +26,16 @@ static wire_time later(wire_time one, wire_time other)
 static wire_time timeout_or_never(const struct lease *self)
 {
     return self->config.timeout == 0 ? WIRE_NEVER : self->config.timeout;
+}
+
+static wire_time one_try_time(const struct lease *self)
+{
+    return self->config.timeout == 0 ? ONE_TRY_TIME : self->config.timeout;
+}
+
+static wire_time entry_ttl(const struct lease *self)
+{
+    return wire_time_min(self->config.ttl, ENTRY_TTL_MAX);
 }
 
 static wire_time wait_end(const struct lease *self)
@@ -36,12 +48,12 @@ static wire_time answer_end(const struct lease *self)
 {
     if (self->config.wait > 0)
         return later(wait_end(self), self->began + ANSWER_TIME_MIN);
-    return self->began + (self->config.timeout == 0 ? ONE_TRY_TIME : self->config.timeout);
+    return self->began + one_try_time(self);
 }
 
 static wire_time entry_due(const struct lease *self)
 {
-    return self->entry_renewed + self->config.ttl / RENEWALS_PER_TTL;
+    return self->entry_renewed + entry_ttl(self) / RENEWALS_PER_TTL;
 }
 
 wire_time lease_valid_until(const struct lease *self)
@@ -49,9 +61,10 @@ wire_time lease_valid_until(const struct lease *self)
     return self->renewed + self->config.ttl - self->config.ttl / 10;
 }
 
-wire_time lease_renewal_due(const struct lease *self)
+static wire_time renewal_due(const struct lease *self)
 {
-    const wire_time pause = lease_is_written(self) ? self->config.ttl / RENEWALS_PER_TTL : 0;
+    const bool is_calm = lease_is_written(self) && self->seen <= self->version;
+    const wire_time pause = is_calm ? self->config.ttl / RENEWALS_PER_TTL : 0;
     return later(self->renewed + pause, self->not_before);
 }
 
@@ -91,7 +104,8 @@ struct lease *lease_new(const struct lease_config *config, wire_time now)
     self->random.state = config->seed[0];
     self->began = now;
     queue_key_set(&self->key, config->key);
-    lease_put(self, config->value);
+    wire_write_raw(&self->value, config->value);
+    self->values = 1;
     if (config->is_lock) {
         char random[RANDOM_DIGITS + 2];
         snprintf(random, sizeof random, "#%016" PRIx64 "%016" PRIx64, config->seed[0],
@@ -111,10 +125,11 @@ void lease_destroy(struct lease **self)
     *self = NULL;
 }
 
-void lease_put(struct lease *self, struct span value)
+void lease_put(struct lease *self, struct wire_writer *value)
 {
-    wire_writer_clear(&self->value);
-    wire_write_raw(&self->value, value);
+    const struct wire_writer before = self->value;
+    self->value = *value;
+    *value = before;
     self->values++;
 }
 
@@ -133,10 +148,16 @@ static void fail_late(struct lease *self, wire_time now)
     become_ending(self, LEASE_FAILED, now + LEAVE_TIME);
 }
 
+static void become_lost(struct lease *self)
+{
+    self->state = LEASE_LOST;
+    self->watched.size = 0;
+}
+
 static void check_validity(struct lease *self, wire_time now)
 {
     if (self->state == LEASE_HELD && now >= lease_valid_until(self))
-        self->state = LEASE_LOST;
+        become_lost(self);
 }
 
 bool lease_release(struct lease *self, wire_time now)
@@ -146,17 +167,28 @@ bool lease_release(struct lease *self, wire_time now)
     check_validity(self, now);
     const wire_time patience = later(lease_valid_until(self) - now, ANSWER_TIME_MIN);
     self->was_held = self->state == LEASE_HELD;
+    self->is_left = self->may_have_key;
     become_ending(self, LEASE_RELEASED,
                   now + (self->state == LEASE_WAITING
                              ? LEAVE_TIME
-                             : wire_time_min(patience, timeout_or_never(self))));
-    return self->flight != LEASE_IDLE && (self->config.is_lock || self->flight != LEASE_RENEW);
+                             : wire_time_min(patience, one_try_time(self))));
+    if (self->config.is_lock)
+        return self->flight != LEASE_IDLE;
+    return self->flight == LEASE_TAKE && !self->config.is_claim; /* else it needs the answer */
 }
 
 void lease_wake(struct lease *self, wire_time moment)
 {
-    if (self->watched.size > 0)
+    if (self->state == LEASE_WAITING && self->watched.size > 0)
         self->not_before = wire_time_min(self->not_before, moment);
+}
+
+void lease_see(struct lease *self, wire_time now, bool is_there, uint64_t version)
+{
+    if (!is_there)
+        lease_wake(self, now);
+    if (!is_there || version > self->seen)
+        self->seen = is_there ? version : UINT64_MAX;
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */
@@ -185,11 +217,13 @@ static void add_effect(struct wire_check *check, enum wire_effect_kind kind,
 static void add_write(const struct lease *self, struct wire_check *check,
                       const struct queue_key *key, bool has_value)
 {
+    const wire_time ttl = key == &self->entry ? entry_ttl(self) : self->config.ttl;
     check->effects[check->effect_count++] =
         (struct wire_effect){.kind = has_value ? WIRE_EFFECT_PUT : WIRE_EFFECT_LIVE,
                              .key = queue_span(key),
                              .value = has_value ? wire_writer_span(&self->value) : span_text(""),
-                             .life = (uint64_t)(self->config.ttl / WIRE_MS)};
+                             .amount = has_value ? 0 : WIRE_RENEWAL,
+                             .life = (uint64_t)(ttl / WIRE_MS)};
 }
 
 static void fill_check(const struct lease *self, enum lease_step step, struct wire_check *check)
@@ -197,7 +231,7 @@ static void fill_check(const struct lease *self, enum lease_step step, struct wi
     check->guard_count = check->effect_count = 0;
     if (step == LEASE_RENEW || step == LEASE_DELETE)
         check->guards[check->guard_count++] = own_guard(self);
-    if (step == LEASE_TAKE && self->config.is_lock)
+    if (step == LEASE_TAKE && (self->config.is_lock || self->config.is_claim))
         check->guards[check->guard_count++] =
             (struct wire_guard){.kind = WIRE_GUARD_ABSENT, .key = queue_span(&self->key)};
     if (step == LEASE_LOOK) {
@@ -262,7 +296,7 @@ static enum lease_step step_of(struct lease *self, wire_time now)
 {
     const enum lease_step step =
         self->state == LEASE_WAITING ? step_of_waiter(self, now) : LEASE_IDLE;
-    if (self->state == LEASE_HELD && !self->is_paused && now >= lease_renewal_due(self))
+    if (self->state == LEASE_HELD && now >= renewal_due(self))
         return LEASE_RENEW;
     if (self->state >= LEASE_ENDING && now >= self->not_before && !lease_is_clean(self))
         return self->may_have_key ? LEASE_DELETE : LEASE_LEAVE;
@@ -286,6 +320,10 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
                    struct client_call *call)
 {
     check_validity(self, now);
+    if (self->state == LEASE_HELD && now >= self->watch_from) {
+        self->watched = self->key;
+        self->watch_from = WIRE_NEVER;
+    }
     const enum lease_step step = self->flight == LEASE_IDLE ? step_of(self, now) : LEASE_IDLE;
     if (self->state == LEASE_ENDING && (lease_is_clean(self) || now >= self->ends_by))
         self->state = self->ends_as;
@@ -296,6 +334,7 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
     call->outwaits_others = true; /* a standby goes on after a restore */
     self->flight = step;
     self->sent = now;
+    self->seen = 0;
     self->values_sent = self->values;
     return true;
 }
@@ -305,7 +344,7 @@ static wire_time call_due(const struct lease *self)
     if (self->flight != LEASE_IDLE || self->state == LEASE_LOST || lease_is_clean(self))
         return WIRE_NEVER;
     if (self->state == LEASE_HELD)
-        return self->is_paused ? WIRE_NEVER : lease_renewal_due(self);
+        return renewal_due(self);
     if (self->state != LEASE_WAITING || self->next != LEASE_IDLE)
         return self->not_before;
     return wire_time_min(self->not_before, wire_time_min(wait_end(self), entry_due(self)));
@@ -314,7 +353,8 @@ static wire_time call_due(const struct lease *self)
 wire_time lease_deadline(const struct lease *self)
 {
     if (self->state == LEASE_HELD)
-        return wire_time_min(call_due(self), lease_valid_until(self));
+        return wire_time_min(wire_time_min(call_due(self), self->watch_from),
+                             lease_valid_until(self));
     if (self->state == LEASE_ENDING)
         return wire_time_min(call_due(self), self->ends_by);
     return call_due(self);
@@ -407,6 +447,7 @@ static void on_written(struct lease *self, wire_time now, const struct wire_item
         return;
     /* An answer that waited for an election has used up much of the TTL. */
     self->next = LEASE_RENEW;
+    self->watch_from = now + WATCH_AFTER;
     if (now <= self->renewed + self->config.ttl / 2)
         self->state = LEASE_HELD;
 }
@@ -418,6 +459,8 @@ static void on_take(struct lease *self, wire_time now, bool is_done, const struc
         self->may_have_key = true;
         self->entry.size = 0;
         on_written(self, now, item);
+    } else if (self->state == LEASE_WAITING && self->config.is_claim) {
+        fail_late(self, now);
     } else if (self->state == LEASE_WAITING) {
         name_blocker(self, item);
         wait_behind(self, now, &self->key, item->life);
@@ -434,10 +477,10 @@ static void on_changed(struct lease *self, wire_time now, const struct wire_item
         self->is_in_doubt = false;
         return;
     }
-    self->may_have_key = false;
+    self->may_have_key = self->is_left = false;
     self->was_held = self->was_held && self->is_in_doubt && !self->config.is_lock;
     if (self->state == LEASE_HELD)
-        self->state = LEASE_LOST;
+        become_lost(self);
     else if (self->state == LEASE_WAITING)
         begin_anew(self);
 }
@@ -447,7 +490,8 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
 {
     const bool is_unknown = done->outcome == CLIENT_UNKNOWN;
     const bool is_delete = step == LEASE_DELETE || step == LEASE_LEAVE;
-    if (is_unknown && (step == LEASE_TAKE || step == LEASE_RENEW)) {
+    /* A rival's claim may have the same value, so a claim in doubt is left to expire. */
+    if (is_unknown && ((step == LEASE_TAKE && !self->config.is_claim) || step == LEASE_RENEW)) {
         self->may_have_key = self->is_in_doubt = true;
         self->doubted = self->sent;
     }
@@ -461,7 +505,8 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
         self->state = self->ends_as; /* the next try may find the key deleted by this one */
     if (self->state != LEASE_WAITING)
         return;
-    if (done->reason == CLIENT_REASON_MOVED) { /* as by a restore; a waiter may repeat any step */
+    /* As by a restore. A waiter may repeat any step, but a claim would find its own key. */
+    if (done->reason == CLIENT_REASON_MOVED && !self->config.is_claim) {
         begin_anew(self);
         return;
     }
@@ -495,7 +540,7 @@ static void on_check(struct lease *self, wire_time now, enum lease_step step, st
     else if (step == LEASE_RENEW)
         on_written(self, now, &first);
     else if (step == LEASE_DELETE)
-        self->may_have_key = false;
+        self->may_have_key = self->is_left = false;
     else if (step == LEASE_LEAVE)
         self->entry.size = 0;
 }

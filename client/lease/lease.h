@@ -1,5 +1,5 @@
 /* A lease: one key with a TTL, which its client writes, renews, and deletes in the end. A lock is a
- * lease that waits until its key is absent. Pure: madkv_lease.c carries out the calls and watches.
+ * lease that waits until its key is absent. Pure: madkv_renewer.c carries out the calls and watches.
  *
  *     WAITING --> HELD --> LOST
  *        |          |       |
@@ -12,7 +12,8 @@
  *
  * The service starts a TTL when it applies a command, which is after the holder sent it. So the
  * holder counts from the moment of sending, and leaves a tenth of the TTL for clocks that run at
- * different speeds.
+ * different speeds. It watches its key, and renews it at once if another client may have changed
+ * it: the answer tells.
  *
  * A lease has one call in flight at most. It deletes each key that it may have written, also after
  * an unknown outcome, and also after it has reported its end. */
@@ -30,7 +31,8 @@ struct lease_config {
     struct span key;   /* a legal key; copied */
     struct span value; /* its value; copied. Of a lock: the holder's name, without random text */
     bool is_lock;      /* the lease waits until the key is absent */
-    wire_time ttl;     /* TTL of the key, and of a waiter's entry; whole milliseconds */
+    bool is_claim;     /* of a lease that is no lock: it fails unless the key is absent */
+    wire_time ttl;     /* TTL of the key, in whole milliseconds */
     wire_time wait;    /* time limit for getting the key; WIRE_NEVER: none; 0: one try */
     wire_time timeout; /* time limit of each call until then; 0: none */
     uint32_t arrival;  /* a number that rises with each lease of a client */
@@ -58,19 +60,19 @@ enum lease_step {
     LEASE_LEAVE,  /* delete the entry */
 };
 
-/* The owner may read any field, and set is_paused. The first group holds what users see. */
+/* The owner may read any field. The first group holds what users see. */
 struct lease {
     enum lease_state state;      /* the lease's place in the diagram above */
-    bool is_paused;              /* the lease does not renew a held key */
     struct queue_key key;        /* the key, as configured */
     struct wire_writer value;    /* the key's value, now or from the next renewal on */
     uint64_t token;              /* the key's first version */
     bool was_held;               /* of ENDING and RELEASED: it was held until the release */
+    bool is_left;                /* of RELEASED: no answer has confirmed that the key is gone */
     bool is_late;                /* of FAILED: others kept the lock; else the next two say why */
     enum client_outcome outcome; /* the outcome of the call that failed */
     enum client_reason reason;   /* the reason why that call failed */
     struct buf *denial;          /* that call's result, for client_reason_explain; owned */
-    struct queue_key watched;    /* a waiter wants lease_wake when this key is absent */
+    struct queue_key watched;    /* lease_see wants the changes of this key */
     char blocker[LEASE_HOLDER_BYTES_MAX + 1]; /* the holder that it waits for; empty: unknown */
 
     struct lease_config config; /* the configuration, without its spans */
@@ -82,14 +84,16 @@ struct lease {
     wire_time not_before;       /* the earliest time of the next call; a waiter wakes then */
     wire_time renewed;          /* when the last write that set the key's TTL was sent */
     uint64_t version;           /* the version that the key got from that write */
-    bool is_in_doubt;           /* a later write may have given the key another version */
-    wire_time doubted;          /* when that write was sent */
-    bool may_have_key;          /* the key may be this lease's */
-    unsigned values;            /* counts the changes of `value` */
-    unsigned values_sent;       /* `values` when the last call began */
-    unsigned values_written;    /* `values` when the last successful write began */
-    enum lease_state ends_as;   /* of ENDING: the next state, ... */
-    wire_time ends_by;          /* ... which comes then, even if keys are left */
+    wire_time watch_from;       /* when a holder begins to watch its key */
+    uint64_t seen;    /* its highest version by the watch since the last call; UINT64_MAX: absent */
+    bool is_in_doubt; /* a later write may have given the key another version */
+    wire_time doubted;        /* when that write was sent */
+    bool may_have_key;        /* the key may be this lease's */
+    unsigned values;          /* counts the changes of `value` */
+    unsigned values_sent;     /* `values` when the last call began */
+    unsigned values_written;  /* `values` when the last successful write began */
+    enum lease_state ends_as; /* of ENDING: the next state, ... */
+    wire_time ends_by;        /* ... which comes then, even if keys are left */
 
     struct queue_key end;     /* the key that ends the queue's range */
     struct queue_key entry;   /* this waiter's entry, if it may exist */
@@ -108,18 +112,19 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
 wire_time lease_deadline(const struct lease *self);
 /* The call in flight has ended. */
 void lease_answer(struct lease *self, wire_time now, const struct client_done *done);
-/* The watched key may be absent at that moment. */
+/* The watched key has that version, or is absent. */
+void lease_see(struct lease *self, wire_time now, bool is_there, uint64_t version);
+/* A waiter that cannot watch looks again at that moment. */
 void lease_wake(struct lease *self, wire_time moment);
 
-/* Gives the key of a lease that is no lock another value, which is copied. */
-void lease_put(struct lease *self, struct span value);
+/* Gives the key of a lease that is no lock another value; *value gets the one before. */
+void lease_put(struct lease *self, struct wire_writer *value);
 /* Ends it, unless it has ended. Returns true if the owner is to cancel the call in flight, so that
  * a delete can follow at once. */
 bool lease_release(struct lease *self, wire_time now);
 
-/* Of HELD: when it is lost without another renewal, and when that renewal is due. */
+/* Of HELD: when it is lost without another renewal. */
 wire_time lease_valid_until(const struct lease *self);
-wire_time lease_renewal_due(const struct lease *self);
 /* Returns true if the service has the newest value. */
 bool lease_is_written(const struct lease *self);
 /* Returns true if the lease has ended, and has nothing left to delete. */

@@ -5,8 +5,8 @@ import os
 import types
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
-from ._arguments import (LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys, to_limit, to_pairs,
-                         to_path, to_timeout)
+from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys,
+                         to_limit, to_pairs, to_path, to_timeout)
 from ._calls import Calls
 from ._check import Check
 from ._lease import AsyncLease
@@ -16,7 +16,7 @@ from ._results import Action, Checked
 from ._service import Service
 from ._session import Request, Settings, tell
 from ._transaction import AsyncTransaction, Attempt, require_transaction, transact
-from ._watch import AsyncWatch, Holders
+from ._watch import AsyncHolders, AsyncWatch
 
 
 def _require_plain(on_lost: object) -> None:
@@ -78,8 +78,9 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
                   timeout: Seconds | None = None) -> bool:
         return await self._calls(timeout).cas(key, old, new, ttl)
 
-    async def incr(self, key: bytes | str, amount: int = 1, *, timeout: Seconds | None = None) -> int:
-        return await self._calls(timeout).incr(key, amount)
+    async def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *,
+                   timeout: Seconds | None = None) -> int:
+        return await self._calls(timeout).incr(key, amount, ttl)
 
     async def get_many(self, keys: Iterable[bytes | str], *, timeout: Seconds | None = None) -> list[bytes | None]:
         return await self._calls(timeout).get_many(to_keys(keys))
@@ -134,12 +135,8 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
         _require_plain(on_lost)
         return AsyncLease(self._transport, ttl, on_lost)
 
-    async def holders(self, name: bytes | str) -> AsyncIterator[str | None]:
-        async with self.watch(name) as watch:
-            holders = Holders()
-            async for event in watch:
-                for holder in holders.take(event):
-                    yield holder
+    def holders(self, name: bytes | str) -> AsyncIterator[str | None]:
+        return AsyncHolders(self.watch(name))
 
     def watch(self, key: bytes | str | None = None, *, prefix: bytes | str = b"", place: str | None = None,
               keys_only: bool = False, from_now: bool = False) -> AsyncWatch:

@@ -94,6 +94,10 @@ class Blocking(Transport):
         if (session := self._take_private()) is None:
             return await self.dispatch(requests, end)
         is_usable = False  # a call that was interrupted is dropped, and its session with it
+        if end is not None and now() >= end:
+            self._give_back(session, True)
+            raise Error("timeout: the time was over before the call began: nothing was read or changed",
+                        Outcome.FAILED, timed_out=True)
         try:
             session.limit(end)
             calls = [request.start(session) for request in requests]

@@ -47,8 +47,8 @@ class Calls:
         check = Check().absent(key) if old is None else Check().has_value(key, old)
         return bool(await self.check(check.put(key, new, ttl)))
 
-    async def incr(self, key: bytes | str, amount: int) -> int:
-        checked = await self.check(Check().add(key, amount))
+    async def incr(self, key: bytes | str, amount: int, ttl: Ttl) -> int:
+        checked = await self.check(Check().add(key, amount, ttl))
         if not checked:
             what = "the value of" if checked.end == End.NO_NUMBER else f"the sum of {amount} and"
             raise Invalid(f"{what} {key!r} is no whole number of 64 bits: nothing was changed", Outcome.FAILED)

@@ -3,7 +3,7 @@
 import abc
 import enum
 
-from ._arguments import EVER, KEEP, Seconds, Ttl, of_64_bits, to_bytes, ttl_ms, wrong_type
+from ._arguments import EVER, KEEP_TTL, Seconds, Ttl, of_64_bits, to_bytes, ttl_ms, wrong_type
 
 
 class _Guard(enum.IntEnum):
@@ -23,15 +23,16 @@ class Effect(enum.IntEnum):
     LIVE = 4
 
 
-class LockKey(abc.ABC):
-    """A lock, as far as `Check.holds` needs to know it."""
+class Fence(abc.ABC):
+    """A lock or a lease, as far as `holds` needs to know it."""
 
-    name: bytes
-
-    @property
     @abc.abstractmethod
-    def holder(self) -> bytes:
-        """The value that the lock's key has while this holder has the lock."""
+    def _guard(self, check: "Check") -> "Check":
+        """Adds guards that hold only while the service has this holder's keys."""
+
+    @abc.abstractmethod
+    def _judge_fence(self, has_failed: bool) -> None:
+        """Raises an error if a transaction under it cannot commit. has_failed: one of its guards did not hold."""
 
 
 class Check:
@@ -75,11 +76,11 @@ class Check:
         """Only if the key has this value."""
         return self._if(_Guard.HAS_VALUE, key, 0, value)
 
-    def holds(self, lock: LockKey) -> "Check":
-        """Only if the service still has this holder of the lock."""
-        if not isinstance(lock, LockKey):
-            raise wrong_type(lock, "a lock")
-        return self.has_value(lock.name, lock.holder)
+    def holds(self, lock: Fence) -> "Check":
+        """Only if the service still has this holder of the lock, or all keys of the lease as they are now."""
+        if not isinstance(lock, Fence):
+            raise wrong_type(lock, "a lock or a lease")
+        return lock._guard(self)  # pylint: disable=protected-access
 
     def get(self, key: bytes | str) -> "Check":
         """Answers the value that was there before."""
@@ -95,9 +96,9 @@ class Check:
         """Removes the key."""
         return self._do(Effect.DELETE, key)
 
-    def add(self, key: bytes | str, amount: int = 1) -> "Check":
-        """Adds to the whole number that the value is; a key that is not there counts as 0."""
-        return self._do(Effect.ADD, key, b"", (of_64_bits(amount, signed=True), KEEP))
+    def add(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL) -> "Check":
+        """Adds to the whole number that the value is; a key that is not there counts as 0. `ttl`: as of `put`."""
+        return self._do(Effect.ADD, key, b"", (of_64_bits(amount, signed=True), ttl_ms(ttl)))
 
     def live(self, key: bytes | str, life: Seconds | None) -> "Check":
         """Sets the key's TTL from now on; None or 0: no expiry."""

@@ -5,8 +5,8 @@ import os
 import types
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._arguments import (LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys, to_limit, to_pairs,
-                         to_path, to_timeout, wrong_type)
+from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys,
+                         to_limit, to_pairs, to_path, to_timeout, wrong_type)
 from ._blocking import Blocking, Own
 from ._calls import Calls
 from ._check import Check
@@ -102,9 +102,9 @@ class Client:  # pylint: disable=too-many-public-methods
         """Sets a key only if its value is `old`; None: only if it is not there. True: it was set."""
         return finish(self._calls(timeout).cas(key, old, new, ttl))
 
-    def incr(self, key: bytes | str, amount: int = 1, *, timeout: Seconds | None = None) -> int:
-        """Adds to the whole number that the value is, and returns the sum. No key counts as 0, and a TTL stays."""
-        return finish(self._calls(timeout).incr(key, amount))
+    def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *, timeout: Seconds | None = None) -> int:
+        """Adds to the whole number that the value is, and returns the sum. No key counts as 0. `ttl`: as of `put`."""
+        return finish(self._calls(timeout).incr(key, amount, ttl))
 
     def get_many(self, keys: Iterable[bytes | str], *, timeout: Seconds | None = None) -> list[bytes | None]:
         """Their values, in order; None where there is none.

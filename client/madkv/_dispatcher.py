@@ -64,8 +64,8 @@ class Dispatcher(Shared):
         """Their time is over. The library ends those that were sent."""
         for call in calls:
             if call.result is None and not call.is_sent:
-                call.fail(Error("timeout: the call waited for its turn: nothing was read or changed", Outcome.FAILED,
-                                timed_out=True))
+                call.fail(Error("timeout: the call was late, or waited for its turn: nothing was read or changed",
+                                Outcome.FAILED, timed_out=True))
 
     def drop(self, calls: list[Call]) -> None:
         """Their caller has left. The library cannot drop single calls, so those that were sent stay in their lanes."""

@@ -19,6 +19,7 @@ from ._transport import Transport
 _F = TypeVar("_F", bound=Callable[..., Any])
 _TTL_MS_MIN = 100
 _DELETE_SECONDS = 1
+LEAVE_SECONDS = 1  # that an interrupted holder waits for the deletes; the client goes on with them afterwards
 _fetched = threading.local()  # exit: a weak reference to the last object that _Exit made in this thread
 
 
@@ -40,6 +41,11 @@ class _Exit:
 
 def ends_block(method: _F) -> _F:
     return cast(_F, _Exit(method))
+
+
+def end_of_release(error: BaseException | None) -> float:
+    """Ctrl-C, an exit or a cancellation has to end a block soon, also in an outage."""
+    return math.inf if error is None or isinstance(error, Exception) else end_after(LEAVE_SECONDS)
 
 
 class Holder:
@@ -102,7 +108,7 @@ class Holder:
         for name, key in list(holding.keys.items()):
             if key.is_wanted and key.state == State.HELD and key.written is not None and now() < key.valid_until:
                 with contextlib.suppress(Error):
-                    await calls.check(Check().has_value(name, key.written).delete(name))
+                    await calls.check(Check().has_value(name, key.written.data).delete(name))
 
     @staticmethod
     def _why_lost(holding: Holding) -> str:

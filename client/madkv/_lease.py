@@ -1,20 +1,22 @@
 """Leases: keys that live as long as their process."""
 
 import contextlib
+import math
 import types
 from collections.abc import Callable
 from typing import Any
 
 from ._arguments import Seconds, to_key, to_value
+from ._check import Check, Fence
 from ._clock import end_after
-from ._holding import Holder, ends_block
+from ._holding import Holder, end_of_release, ends_block
 from ._library import RawLeasing
-from ._renewer import LeasedKey, State
+from ._renewer import LeasedKey, State, Value
 from ._results import Error, LeaseLost, Outcome
 from ._transport import Transport, finish
 
 
-class _LeaseState(Holder):
+class _LeaseState(Holder, Fence):
     """What Lease and AsyncLease share."""
 
     def __init__(self, transport: Transport, ttl: Seconds, on_lost: Callable[[Any], object] | None) -> None:
@@ -32,19 +34,71 @@ class _LeaseState(Holder):
         if self.lost:
             raise LeaseLost(f"lost a key of the lease: {self._why_lost(self._holding)}", outcome)
 
+    def _guard(self, check: Check) -> Check:
+        """A successor may give a key the same value, so the versions have to tell."""
+        keys = {name: key for name, key in list(self._holding.keys.items()) if key.is_wanted and key.written}
+        if not keys:
+            raise ValueError("given a lease without keys, expected one with a key that the service can check")
+        for name, key in keys.items():
+            check.has_version(name, key.view.version)
+        return check
+
+    def _judge_fence(self, has_failed: bool) -> None:
+        """A guard also fails after the lease's own `put`. So the transaction runs again, until the lease knows."""
+        self._require_held(Outcome.FAILED)
+
+    def _find(self, name: bytes) -> LeasedKey | None:
+        key = self._holding.keys.get(name)
+        return key if key is not None and key.is_wanted and key.state < State.ENDING else None
+
+    def _forget(self, name: bytes, key: LeasedKey) -> None:
+        if self._holding.keys.get(name) is key:
+            del self._holding.keys[name]
+
+    def _new_key(self, name: bytes, value: bytes, is_claim: bool = False) -> LeasedKey:
+        return LeasedKey(RawLeasing(name, len(name), ttl_ms=self._ttl_ms), Value(value), is_claim)
+
+    async def _write(self, key: LeasedKey) -> None:
+        holding, end = self._holding, end_after(self._transport.service.settings.timeout or None)
+        holding.update(key)
+        try:
+            await self._wait_for_key(holding, key)
+        except Error:
+            if holding.has_lost and holding.is_wanted:
+                self._require_held(Outcome.UNKNOWN)
+            raise
+        is_over = await self._wait(holding, lambda: key.written is key.value or key.state != State.HELD, end)
+        self._require_held(Outcome.UNKNOWN)
+        if not is_over:
+            raise Error("timeout: the key gets the value when the service answers again", Outcome.UNKNOWN, True)
+        if key.state != State.HELD and key.written is not key.value:
+            raise Error("the key was deleted from the lease during the call", Outcome.UNKNOWN)
+
     async def _put(self, name: bytes, value: bytes) -> None:
         self._require_held(Outcome.FAILED)
-        holding, end = self._holding, end_after(self._transport.service.settings.timeout or None)
-        if (last := holding.keys.get(name)) is None or not last.is_wanted or last.state >= State.ENDING:
-            holding.keys[name] = LeasedKey(RawLeasing(name, len(name), ttl_ms=self._ttl_ms), value)
-        key = holding.keys[name]
-        key.value = value
-        holding.update(key)
-        await self._wait_for_key(holding, key)
-        if not await self._wait(holding, lambda: key.written is key.value or key.state != State.HELD, end):
-            self._require_held(Outcome.UNKNOWN)
-            raise Error("timeout: the key gets the value when the service answers again", Outcome.UNKNOWN, True)
-        self._require_held(Outcome.UNKNOWN)
+        key = self._holding.keys[name] = self._find(name) or self._new_key(name, value)
+        key.value = Value(value)
+        await self._write(key)
+
+    async def _create(self, name: bytes, value: bytes) -> bool:
+        self._require_held(Outcome.FAILED)
+        if (last := self._holding.keys.get(name)) is not None and self._find(name) is None:
+            self._forget(name, last)
+        new = self._new_key(name, value, is_claim=True)
+        key = self._holding.keys.setdefault(name, new)  # of two threads only one makes the claim
+        is_held = False
+        try:
+            await (self._write(key) if key is new else self._wait_for_key(self._holding, key))
+            is_held = True
+        except Error as error:
+            if error.outcome != Outcome.LATE:
+                raise
+        finally:
+            if key is new and not is_held:
+                key.is_wanted = False
+                self._holding.update(key)
+                self._forget(name, key)
+        return is_held and key is new
 
     async def _delete(self, name: bytes) -> bool:
         self._require_held(Outcome.FAILED)
@@ -54,13 +108,15 @@ class _LeaseState(Holder):
         key.is_wanted = False
         self._holding.update(key)
         await self._wait(self._holding, lambda: key.state >= State.RELEASED)
-        if self._holding.keys.get(name) is key:
-            del self._holding.keys[name]
+        self._forget(name, key)
+        if key.written is not None and not (key.state == State.RELEASED and key.is_deleted):
+            raise Error("the service has not confirmed the delete: the key is no longer renewed, and may stay until "
+                        "its TTL ends", Outcome.UNKNOWN, not self._holding.renewer.is_closed)
         return key.was_held
 
-    async def _release(self) -> None:
+    async def _release(self, end: float = math.inf) -> None:
         try:
-            was_held = await self._end(self._holding)
+            was_held = await self._end(self._holding, end)
         except BaseException:
             self._holding.drop()
             raise
@@ -78,6 +134,10 @@ class Lease(_LeaseState):
     def put(self, key: bytes | str, value: bytes | str) -> None:
         """Sets a key, which belongs to this lease from now on. An earlier lease of the key loses it."""
         finish(self._put(to_key(key), to_value(value)))
+
+    def create(self, key: bytes | str, value: bytes | str) -> bool:
+        """Likewise, but only if the key is absent. Returns true if it was."""
+        return finish(self._create(to_key(key), to_value(value)))
 
     def delete(self, key: bytes | str) -> bool:
         """Removes a key of this lease. True: it was one."""
@@ -99,15 +159,19 @@ class Lease(_LeaseState):
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
                  trace: types.TracebackType | None) -> None:
         with contextlib.suppress(*([LeaseLost] if error else [])):  # the block's own exception comes first
-            self.release()
+            finish(self._release(end_of_release(error)))
 
 
 class AsyncLease(_LeaseState):
-    """A Lease for `async with`. `AsyncClient.lease` makes it. The event loop renews it, so a blocked loop loses it."""
+    """A Lease for `async with`. `AsyncClient.lease` makes it. A blocked event loop does not lose it."""
 
     async def put(self, key: bytes | str, value: bytes | str) -> None:
         """As `Lease.put`."""
         await self._put(to_key(key), to_value(value))
+
+    async def create(self, key: bytes | str, value: bytes | str) -> bool:
+        """As `Lease.create`."""
+        return await self._create(to_key(key), to_value(value))
 
     async def delete(self, key: bytes | str) -> bool:
         """As `Lease.delete`."""
@@ -129,4 +193,4 @@ class AsyncLease(_LeaseState):
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None,
                         trace: types.TracebackType | None) -> None:
         with contextlib.suppress(*([LeaseLost] if error else [])):  # the block's own exception comes first
-            await self.release()
+            await self._release(end_of_release(error))

@@ -100,6 +100,12 @@ class RawLeaseStatus(ctypes.Structure):
                 ("was_held", ctypes.c_bool)]
 
 
+class RawLeaseView(ctypes.Structure):
+    """struct madkv_lease_view"""
+
+    _fields_ = [("valid_until_us", ctypes.c_int64), ("version", ctypes.c_uint64)]
+
+
 def _open_library() -> ctypes.CDLL:
     """A wheel has its own beside this file; else the system finds it."""
     name = "libmadkv.so.0"
@@ -145,6 +151,8 @@ def _load() -> ctypes.CDLL:
             ("sync", ctypes.c_int, [handle, number]),
             ("place", ctypes.c_char_p, [handle, number]),
             ("lease_start", ctypes.c_int, [handle, pointer(RawLeasing), pointer(number)]),
+            ("lease_create", ctypes.c_int, [handle, pointer(RawLeasing), pointer(number)]),
+            ("lease_show", ctypes.c_bool, [handle, number, pointer(RawLeaseView)]),
             ("lease_status", ctypes.c_bool, [handle, number, pointer(RawLeaseStatus)]),
             ("lease_put", ctypes.c_int, [handle, number, ctypes.c_char_p, size]),
             ("lease_release", ctypes.c_bool, [handle, number]),

@@ -7,19 +7,27 @@ from collections.abc import Callable
 from typing import Any
 
 from ._arguments import SECONDS_MAX, Seconds, to_bytes, to_key, to_seconds
-from ._check import LockKey
+from ._check import Check, Fence
 from ._clock import end_after
-from ._holding import Holder, ends_block
+from ._holding import LEAVE_SECONDS, Holder, end_of_release, ends_block
 from ._library import RawLeasing
-from ._renewer import Holding, LeasedKey
+from ._renewer import Holding, LeasedKey, Value
 from ._results import Error, Invalid, LockLost, Outcome
 from ._transport import Transport, finish
 
 _HOLDER_BYTES_MAX = 255
-_LEAVE_SECONDS = 1  # that an interrupted `acquire` waits for the deletes; the client goes on with them afterwards
 
 
-class _LockState(Holder, LockKey):
+def _wait_of(blocking: bool | Seconds | None, timeout: Seconds | None) -> Seconds | None:
+    """Reads the arguments of `acquire` as `threading` does, but a number in the first place is the timeout."""
+    if blocking is True:
+        return math.inf if timeout == -1 else timeout
+    if timeout not in (None, -1):
+        raise Invalid(f"given {blocking!r} and a timeout, expected a timeout only with blocking=True", Outcome.INVALID)
+    return 0 if blocking is False else blocking
+
+
+class _LockState(Holder, Fence):
     """What Lock and AsyncLock share."""
 
     def __init__(self, transport: Transport, name: bytes | str, *, ttl: Seconds, timeout: Seconds | None,
@@ -49,7 +57,14 @@ class _LockState(Holder, LockKey):
     @property
     def holder(self) -> bytes:
         """The value that the lock's key has while this holder has the lock."""
-        return self._last_held().keys[self.name].written or b""
+        return (self._last_held().keys[self.name].written or Value(b"")).data
+
+    def _guard(self, check: Check) -> Check:
+        return check.has_value(self.name, self.holder)
+
+    def _judge_fence(self, has_failed: bool) -> None:
+        if has_failed:
+            raise LockLost(f"lost the lock {self.name!r}: the transaction changed nothing", Outcome.FAILED)
 
     @property
     def lost(self) -> bool:
@@ -63,7 +78,7 @@ class _LockState(Holder, LockKey):
         if wait is not None and wait <= SECONDS_MAX:
             what.has_limit, what.wait_ms = True, math.ceil(wait * 1000)
         holding = self._new_holding()
-        holding.keys[self.name] = LeasedKey(what, self._holder_name)
+        holding.keys[self.name] = LeasedKey(what, Value(self._holder_name))
         return holding
 
     async def _acquire(self, holding: Holding, is_block: bool) -> bool:
@@ -85,12 +100,13 @@ class _LockState(Holder, LockKey):
         self._held = holding
         return True
 
-    async def _release(self) -> None:
-        if (holding := self._held) is None or holding is self._released:
+    async def _release(self, end: float = math.inf) -> None:
+        """After a loss it may be called twice: by `on_lost`, and by the end of `with`."""
+        if (holding := self._held) is None or holding is self._released and not holding.has_lost:
             raise ValueError(f"the lock {self.name!r} is not acquired")
         try:
             self._released = holding
-            was_held = await self._end(holding)
+            was_held = await self._end(holding, end)
         except BaseException:
             holding.drop()
             raise
@@ -100,18 +116,21 @@ class _LockState(Holder, LockKey):
 
 
 class Lock(_LockState):
-    """A lock that one holder in the cluster has at a time. `Client.lock` makes it, and the client's thread renews it.
+    """A lock that one holder in the cluster has at a time. `Client.lock` makes it, and the library's thread renews it.
 
     It is not reentrant, and waiters get it in the order in which they came. After a fork it stays the parent's.
     """
 
-    def acquire(self, timeout: Seconds | None = None) -> bool:
-        """Waits for its turn. False: others kept the lock for `timeout`, by default that of `lock`."""
-        holding = self._prepare(timeout)
+    def acquire(self, blocking: bool | Seconds | None = True, timeout: Seconds | None = None) -> bool:
+        """Waits for its turn. False: others kept the lock for `timeout`, by default that of `lock`.
+
+        As in `threading`, `blocking=False` tries once, and `timeout=-1` waits for ever. `acquire(5)` waits 5 seconds.
+        """
+        holding = self._prepare(_wait_of(blocking, timeout))
         try:
             return finish(self._acquire(holding, False))
         except BaseException:
-            finish(self._end(holding, end_after(_LEAVE_SECONDS)))
+            finish(self._end(holding, end_after(LEAVE_SECONDS)))
             raise
 
     def release(self) -> None:
@@ -128,22 +147,22 @@ class Lock(_LockState):
             finish(self._acquire(holding, True))
             return self
         except BaseException:
-            finish(self._end(holding, end_after(_LEAVE_SECONDS)))
+            finish(self._end(holding, end_after(LEAVE_SECONDS)))
             raise
 
     @ends_block
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
                  trace: types.TracebackType | None) -> None:
         with contextlib.suppress(*([LockLost] if error else [])):  # the block's own exception comes first
-            self.release()
+            finish(self._release(end_of_release(error)))
 
 
 class AsyncLock(_LockState):
-    """A Lock for `async with`. `AsyncClient.lock` makes it. The event loop renews it, so a blocked loop loses it."""
+    """A Lock for `async with`. `AsyncClient.lock` makes it. A blocked event loop does not lose it."""
 
-    async def acquire(self, timeout: Seconds | None = None) -> bool:
+    async def acquire(self, blocking: bool | Seconds | None = True, timeout: Seconds | None = None) -> bool:
         """As `Lock.acquire`."""
-        holding = self._prepare(timeout)
+        holding = self._prepare(_wait_of(blocking, timeout))
         try:
             return await self._acquire(holding, False)
         except BaseException as error:
@@ -153,7 +172,7 @@ class AsyncLock(_LockState):
     async def _leave(self, holding: Holding, error: BaseException) -> None:
         holding.drop()
         if not isinstance(error, GeneratorExit):  # a coroutine that is closed may not wait
-            await self._end(holding, end_after(_LEAVE_SECONDS))
+            await self._end(holding, end_after(LEAVE_SECONDS))
 
     async def release(self) -> None:
         """As `Lock.release`."""
@@ -176,4 +195,4 @@ class AsyncLock(_LockState):
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None,
                         trace: types.TracebackType | None) -> None:
         with contextlib.suppress(*([LockLost] if error else [])):  # the block's own exception comes first
-            await self.release()
+            await self._release(end_of_release(error))

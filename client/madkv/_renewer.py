@@ -1,4 +1,5 @@
-"""The sessions that a client's locks and leases share. The library queues, renews and deletes their keys."""
+"""The sessions that a client's locks and leases share. The library's own thread queues, renews and deletes their
+keys, so that needs neither the GIL nor the event loop."""
 
 import ctypes
 import dataclasses
@@ -8,7 +9,7 @@ import math
 import weakref
 
 from ._clock import now
-from ._library import LIBRARY, RawLeaseStatus, RawLeasing
+from ._library import LIBRARY, RawLeaseStatus, RawLeaseView, RawLeasing
 from ._results import Error, Outcome
 from ._service import Service
 from ._session import Session
@@ -16,6 +17,7 @@ from ._shared import Driver, Job, Shared, Waiters
 from ._transport import Transport
 
 _LEASES_MAX = 512  # of one session
+_NOT_HELD_YET = -1
 
 
 class State(enum.IntEnum):
@@ -30,21 +32,36 @@ class State(enum.IntEnum):
 
 
 @dataclasses.dataclass(eq=False)
+class Value:
+    """What one `put` gave. An equal value of another one needs an answer of its own."""
+
+    data: bytes
+
+
+@dataclasses.dataclass(eq=False)
 class LeasedKey:  # pylint: disable=too-many-instance-attributes
-    """One key of a lock or lease. Its holder sets the first three fields, and the driver the others."""
+    """One key of a lock or lease. Its holder sets the first four fields, and the driver the others."""
 
     what: RawLeasing
-    value: bytes  # the newest one that the holder gave
+    value: Value  # the newest one that the holder gave
+    is_claim: bool = False  # it takes the key only if that is absent
     is_wanted: bool = True
     session: Session | None = None  # while the library has it, ...
     number: int = 0  # ... by this number
-    given: bytes | None = None  # the newest value that the library has
-    written: bytes | None = None  # the value that the service has
+    given: Value | None = None  # the newest value that the library has
+    written: Value | None = None  # the value that the service has
     state: State = State.WAITING
     token: int = 0
-    valid_until: float = math.inf  # by `now`; from HELD on
+    view: RawLeaseView = dataclasses.field(default_factory=lambda: RawLeaseView(_NOT_HELD_YET))
     was_held: bool = False
+    is_deleted: bool = False  # of RELEASED: the service has confirmed that
     error: Exception | None = None  # of FAILED
+
+    @property
+    def valid_until(self) -> float:
+        """By `now`. The library keeps it current, also while the driver does not run."""
+        until_us: int = self.view.valid_until_us
+        return math.inf if until_us == _NOT_HELD_YET else until_us / 1e6
 
 
 class Holding:  # pylint: disable=too-many-instance-attributes
@@ -59,6 +76,7 @@ class Holding:  # pylint: disable=too-many-instance-attributes
         self.is_wanted = True
         self.block: weakref.ref[Job] | None = None  # lives until the end of `with`
         self.has_lost = False
+        self.is_told = False  # the driver has acted on the loss
 
     @property
     def valid_until(self) -> float:
@@ -100,10 +118,10 @@ class Renewer(Shared):
         elif key.state == State.WAITING and key.session is None:
             key.state = State.RELEASED
         if (session := key.session) is not None:
-            if not is_wanted:
+            if not is_wanted or holding.has_lost and now() < key.valid_until:
                 LIBRARY.madkv_lease_release(session.handle, key.number)
             elif (value := key.value) is not key.given:
-                session.require(LIBRARY.madkv_lease_put(session.handle, key.number, value, len(value)))
+                session.require(LIBRARY.madkv_lease_put(session.handle, key.number, value.data, len(value.data)))
                 key.given = value
             self._read_status(session, key)
         if is_wanted and (holding.has_lost or now() >= key.valid_until):
@@ -126,41 +144,48 @@ class Renewer(Shared):
         super().end_users()
 
     def _tell_loss(self, holding: Holding) -> None:
-        holding.has_lost = True
+        """A lease is lost as a whole, so its other keys are deleted."""
+        if holding.is_told:
+            return
+        holding.has_lost = holding.is_told = True
+        for key in list(holding.keys.values()):
+            holding.update(key)
         on_lost, holding.on_lost = holding.on_lost, None
         if on_lost is not None:
             self.driver.call(on_lost)
 
     def _start(self, holding: Holding, key: LeasedKey) -> None:
         number = ctypes.c_uint64()
-        key.what.value = key.given = key.value
-        key.what.value_size = len(key.given)
+        key.given = key.value
+        key.what.value, key.what.value_size = key.given.data, len(key.given.data)
+        start = LIBRARY.madkv_lease_create if key.is_claim else LIBRARY.madkv_lease_start
         try:
             session = next((one for one, keys in self._keys.items() if len(keys) < _LEASES_MAX), None)
             if session is None:
                 self.add(session := self.service.new_session())
             keys = self._keys.setdefault(session, {})
-            session.require(LIBRARY.madkv_lease_start(session.handle, key.what, number))
+            session.require(start(session.handle, key.what, number))
         except (Error, OSError) as error:
             key.error, key.state = error, State.FAILED
             return
         key.session, key.number = session, number.value
         keys[key.number] = holding, key
+        session.views[key.number] = key.view
+        LIBRARY.madkv_lease_show(session.handle, key.number, key.view)
 
     def _read_status(self, session: Session, key: LeasedKey) -> None:
-        status, asked = RawLeaseStatus(), now()
+        status = RawLeaseStatus()
         if not LIBRARY.madkv_lease_status(session.handle, key.number, status):
             session.require_memory()
         if status.state in (State.HELD, State.LOST):
             key.token = status.token
-            key.valid_until = asked + status.valid_ms / 1000
             if status.is_written:
-                key.written = status.value.copy() if key.what.is_lock else key.given
+                key.written = Value(status.value.copy()) if key.what.is_lock else key.given
         if status.state == State.FAILED:
             key.error = session.error(Outcome(status.outcome))
-        key.was_held = status.was_held
+        key.was_held, key.is_deleted = status.was_held, status.outcome == Outcome.OK
         key.state = State(status.state)
         if key.state >= State.RELEASED:
             LIBRARY.madkv_lease_forget(session.handle, key.number)
-            del self._keys[session][key.number]
+            del self._keys[session][key.number], session.views[key.number]
             key.session = None

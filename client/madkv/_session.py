@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from ._arguments import require_function, to_bytes, wrong_type
 from ._check import Check, Effect
 from ._clock import now
-from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawNotice, RawOptions, RawRange,
-                       RawResult)
+from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawLeaseView, RawNotice,
+                       RawOptions, RawRange, RawResult)
 from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Result
 
 _NO_MEMORY = "out of memory"  # begins the library's problem then
@@ -50,6 +50,7 @@ class Session:
         """With a model, it takes addresses, key and topology from there, and reads no file or variable."""
         self.handle = ctypes.c_void_p()
         self.keys: dict[int, bytes] = {}  # of calls in flight: the one that decides on their order
+        self.views: dict[int, RawLeaseView] = {}  # by lease; the library's thread writes them while the handle is open
         self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
         self._notice = RawNotice(_keep_in(self.notices))  # lives as long as the handle
         self._timeout_ms = math.ceil(settings.timeout * 1000)

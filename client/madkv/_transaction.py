@@ -10,9 +10,9 @@ from collections.abc import Awaitable, Callable, Iterable
 from ._arguments import (CHECK_MAX, KEEP_TTL, T, Ttl, of_64_bits, require_function, to_key, to_keys, to_value,
                          ttl_ms)
 from ._calls import Calls, require_done
-from ._check import Check, LockKey
+from ._check import Check, Fence
 from ._clock import end_after, now
-from ._results import Checked, End, Error, Invalid, Item, LockLost, Outcome
+from ._results import Checked, End, Error, Invalid, Item, Outcome
 from ._transport import finish
 
 
@@ -41,8 +41,9 @@ class Attempt:
         self._expected = expected
         self._spare: dict[bytes, Item] = {}  # of those: as the last read found them; no guard, until they are used
         self._writes: dict[bytes, tuple[bytes | None, Ttl]] = {}  # value and TTL; None: delete
-        self._adds: dict[bytes, int] = {}  # to keys that have no write
-        self._locks: list[LockKey] = []
+        self._adds: dict[bytes, tuple[int, Ttl]] = {}  # to keys that have no write
+        self._fences = Check()  # the guards of locks and leases
+        self._locks: list[Fence] = []  # for each of those
 
     def _require_running(self) -> None:
         if self.has_ended:
@@ -55,7 +56,8 @@ class Attempt:
             raise Invalid(f"a transaction reads at most {CHECK_MAX} keys, locks included", Outcome.INVALID)
 
     async def _check(self, add_effects: Callable[[Check], object]) -> Checked:
-        check = functools.reduce(Check.holds, self._locks, Check())
+        check, locks = Check(), self._locks.copy()
+        check.guards += self._fences.guards
         for key, item in self._reads.items():
             if item.found:
                 check.has_version(key, item.version)
@@ -63,9 +65,8 @@ class Attempt:
                 check.absent(key)
         add_effects(check)
         checked = await self._calls.check(check)
-        if checked.end == End.NOT_HELD and checked.which < len(self._locks):
-            raise LockLost(f"lost the lock {self._locks[checked.which].name!r}: the transaction changed nothing",
-                           Outcome.FAILED)
+        if checked.end == End.NOT_HELD and checked.which < len(locks):
+            locks[checked.which]._judge_fence(has_failed=True)  # pylint: disable=protected-access
         if checked.end == End.NOT_HELD:
             self.has_conflict = True
             raise _Conflict()
@@ -100,7 +101,7 @@ class Attempt:
         if key in self._writes:
             return self._writes[key][0]
         value = self._reads[key].value
-        return _sum(key, value, self._adds[key]) if key in self._adds else value
+        return _sum(key, value, self._adds[key][0]) if key in self._adds else value
 
     def _require_writable(self, key: bytes) -> None:
         self._require_running()
@@ -115,22 +116,26 @@ class Attempt:
         self._adds.pop(key, None)
         self._writes[key] = value, ttl
 
-    def add(self, key: bytes, amount: int) -> None:
+    def add(self, key: bytes, amount: int, ttl: Ttl) -> None:
         self._require_writable(key)
+        ttl_ms(ttl)
         if key in self._writes:
-            self.write(key, _sum(key, self._writes[key][0], amount), KEEP_TTL)
+            self.write(key, _sum(key, self._writes[key][0], amount), ttl)
         else:
-            self._adds[key] = of_64_bits(self._adds.get(key, 0) + amount, signed=True)
+            total, last_ttl = self._adds.get(key, (0, ttl))
+            self._adds[key] = of_64_bits(total + amount, signed=True), last_ttl if ttl is KEEP_TTL else ttl
 
-    def require(self, lock: LockKey) -> None:
+    def require(self, lock: Fence) -> None:
         self._require_running()
-        self._require_room(1)
-        Check().holds(lock)  # refuses what is no lock
-        self._locks = [*self._locks, lock]
+        guards = Check().holds(lock).guards
+        lock._judge_fence(has_failed=False)  # pylint: disable=protected-access
+        self._require_room(len(guards))
+        self._fences.guards += guards
+        self._locks += [lock] * len(guards)
 
     def _add_writes(self, check: Check) -> None:
-        for key, amount in self._adds.items():
-            check.add(key, amount)
+        for key, (amount, ttl) in self._adds.items():
+            check.add(key, amount, ttl)
         for key, (value, ttl) in self._writes.items():
             if value is None:
                 check.delete(key)
@@ -208,12 +213,13 @@ class _Writes:
         """Removes a key when the transaction commits."""
         self._attempt.write(to_key(key), None, None)
 
-    def incr(self, key: bytes | str, amount: int = 1) -> None:
+    def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL) -> None:
         """Adds to a whole number when the transaction commits. It reads nothing, so it causes no conflict."""
-        self._attempt.add(to_key(key), of_64_bits(amount, signed=True))
+        self._attempt.add(to_key(key), of_64_bits(amount, signed=True), ttl)
 
-    def holds(self, lock: LockKey) -> None:
-        """Commits only if the service still has this holder of the lock; else `transact` raises LockLost."""
+    def holds(self, lock: Fence) -> None:
+        """Commits only if the service still has this holder of the lock or lease; else `transact` raises LockLost or
+        LeaseLost."""
         self._attempt.require(lock)
 
 

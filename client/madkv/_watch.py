@@ -163,7 +163,7 @@ class AsyncWatch(_WatchState):
 
 
 class Holders:
-    """Finds the changes of a lock's holder among the events of its key, most of which are renewals."""
+    """Finds the changes of a lock's holder among the events of its key."""
 
     def __init__(self) -> None:
         self._value: bytes | None = None
@@ -180,3 +180,21 @@ class Holders:
             return []
         self._told = [self._value]
         return [None if self._value is None else holder_in(self._value)]
+
+
+class AsyncHolders:
+    """What `AsyncClient.holders` returns. A generator would end if a wait for its next item was cancelled."""
+
+    def __init__(self, watch: AsyncWatch) -> None:
+        self._watch, self._holders = watch, Holders()
+
+    def __aiter__(self) -> "AsyncHolders":
+        return self
+
+    async def __anext__(self) -> str | None:
+        while not (changes := self._holders.take(await anext(self._watch))):
+            pass
+        return changes[0]
+
+    async def aclose(self) -> None:
+        self._watch.close()

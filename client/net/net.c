@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/random.h>
 
 #include "client/net/alarm.h"
@@ -50,7 +51,9 @@ struct client_net {
     struct client_out out;           /* what it wants done */
     struct peer **peers;             /* in no order; each owned */
     size_t peer_count;               /* how many */
-    struct pollfd *polls;            /* a place for each peer and the watched descriptor */
+    struct pollfd *polls;            /* a place for each peer, the eventfd and the watched descriptor */
+    int eventfd;                     /* see client_net_wake_by; -1: there is none */
+    bool is_woken;                   /* it is readable */
     struct client_done *dones;       /* ended calls that nobody took yet, oldest first; owned */
     size_t done_count;               /* how many */
     size_t done_room;                /* room at dones */
@@ -76,7 +79,8 @@ struct client_net *client_net_new_in(const struct client_net_config *config, int
     self->config = *config;
     self->config.core = (struct client_core_config){0};
     self->core = client_core_new(&config->core);
-    self->polls = wire_alloc(sizeof *self->polls);
+    self->polls = wire_alloc(2 * sizeof *self->polls);
+    self->eventfd = -1;
     self->set = set;
     self->owner = owner;
     return self;
@@ -179,7 +183,7 @@ static struct peer *peer_add(struct client_net *self, struct client_endpoint end
 {
     size_t count = self->peer_count + 1;
     self->peers = wire_realloc(self->peers, count * sizeof(struct peer *));
-    self->polls = wire_realloc(self->polls, (count + 1) * sizeof *self->polls);
+    self->polls = wire_realloc(self->polls, (count + 2) * sizeof *self->polls);
     self->peers[count - 1] = wire_alloc(sizeof(struct peer));
     *self->peers[count - 1] = (struct peer){.source.owner = self->owner, .endpoint = endpoint};
     return self->peers[self->peer_count++];
@@ -617,6 +621,8 @@ static bool sleep_for(struct client_net *self, int timeout_ms)
         self->polls[count].events |= POLLRDHUP;
         count += self->polls[count].fd >= 0;
     }
+    if (self->eventfd >= 0)
+        self->polls[count++] = (struct pollfd){.fd = self->eventfd, .events = POLLIN};
     self->polls[count] = (struct pollfd){.fd = self->config.watched};
     int ready = poll(self->polls, count + self->config.watch, timeout_ms);
     assert(ready >= 0 || errno == EINTR || errno == ENOMEM);
@@ -629,7 +635,16 @@ static bool sleep_for(struct client_net *self, int timeout_ms)
         peer->is_quiet &= events == 0 && ready >= 0;
         peer->has_hung_up |= ready > 0 && (events & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
     }
+    self->is_woken = self->eventfd >= 0 && self->polls[count++].revents != 0;
     return self->polls[count].revents == 0;
+}
+
+bool client_net_wake_by(struct client_net *self, int eventfd)
+{
+    if (!make_set(self))
+        return false;
+    client_alarm_add(self->alarm, self->eventfd = eventfd);
+    return true;
 }
 
 bool client_net_take(struct client_net *self, struct client_done *done)
@@ -651,6 +666,8 @@ enum client_net_event client_net_wait(struct client_net *self, wire_time until,
         self->more = work(self, now);
         if (client_net_take(self, done))
             return CLIENT_NET_DONE;
+        if (self->is_woken && eventfd_read(self->eventfd, &(eventfd_t){0}) == 0)
+            return CLIENT_NET_WOKEN;
         if (now >= until)
             return CLIENT_NET_LATE;
         if (!self->more && !sleep_for(self, poll_time(now, wire_time_min(until, client_net_deadline(self)))))

@@ -55,12 +55,17 @@ enum client_net_event {
     CLIENT_NET_DONE, /* a call has ended: *done is filled and the caller's */
     CLIENT_NET_LATE, /* none did in time */
     CLIENT_NET_HUNG, /* the watched descriptor hung up */
+    CLIENT_NET_WOKEN, /* another thread has written to the eventfd of client_net_wake_by */
 };
 
 /* Works until a call ends, until `until` (client_clock, WIRE_NEVER for ever) or until the watched
  * descriptor hangs up. */
 enum client_net_event client_net_wait(struct client_net *self, wire_time until,
                                       struct client_done *done);
+
+/* From now on a write to that eventfd ends the next client_net_wait, which reads it. It must outlive
+ * this. Returns false if the process is out of descriptors. */
+bool client_net_wake_by(struct client_net *self, int eventfd);
 
 /* The next call that has ended, without any work. False: there is none. */
 bool client_net_take(struct client_net *self, struct client_done *done);

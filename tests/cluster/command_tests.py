@@ -101,13 +101,15 @@ def holder(flags, ttl_s, script):
 @pytest.mark.alone
 def test_lock_runs_one_command_at_a_time(_place):
     """It renews the lock, passes signals and the status on, and frees the lock for a waiter, whose token is higher."""
-    with service_flags() as flags, watching(flags, "door", "--keys") as watch:
+    with service_flags() as flags, watching(flags, "--prefix", "door", "--keys") as watch:
         watch.expect("CURRENT")
         with holder(flags, 4, "echo $MADKV_FENCE; exec tail -f /dev/null") as first:
             token = int(first.take())
             with holder(flags, 1000, "echo $MADKV_FENCE; exit 7") as second:
                 client(flags, "--timeout", "2", "lock", "door", "--", "true").refused(ABSENT, "another holder")
-                watch.expect(*["PUT door"] * 6)   # longer than the TTL
+                client(flags, "put", "door-clock", "v", "--ttl", "5").succeeded()   # longer than the lock's TTL
+                watch.expect("PUT door", "PUT door-clock", "EXPIRED door-clock")
+                client(flags, "txn", stdin=f"if version door {token}\nput fenced v\ncommit\n").succeeded()
                 first.process.terminate()
                 require(first.process.wait(END_TIMEOUT_S) == 128 + signal.SIGTERM, "SIGTERM did not reach the command")
                 require(int(second.take()) > token and second.process.wait(END_TIMEOUT_S) == 7, "the second holder")

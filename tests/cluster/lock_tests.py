@@ -86,7 +86,7 @@ def test_waiters_of_all_languages_queue_and_say_whom_they_wait_for(place):
         followed.expect("")
         client(flags, "put", "door", "by-hand").succeeded()
         client(flags, "lock", "door", "--try", "--", "true").refused(ABSENT, "a key without a TTL")
-        waiters = [lock("first", "1000"), lock("dead", "5"), wait(sys.executable, "-c", program, flags[1]),
+        waiters = [lock("first", "1000"), lock("dead", "1000"), wait(sys.executable, "-c", program, flags[1]),
                    lock("gone", "1000"), lock("last", "1000")]
         wait_until("told", lambda: read(said).count("waiting for the lock 'door', held by a key without a TTL") == 5)
         waiters[3].terminate()
@@ -121,6 +121,19 @@ def test_timeouts_hold_in_an_outage_and_leave_no_key(_place):
             resume_server()
             assert [next(watch).kind for _ in range(3)] == ["current", "put", "removed"]
         assert kv.scan("a", "~~") == [] and not lease.lost
+
+        lease.put("ready", "1")
+        patient = madkv.Client(server_addrs=sys.argv[1], timeout=1000, notice=None)
+        with raises(KeyboardInterrupt), patient.lock("a", 1000):
+            stop_server()
+            raise KeyboardInterrupt
+        for call in (lambda: lease.put("ready", "1"), lambda: lease.delete("ready")):
+            with raises(madkv.Error):
+                call()
+            assert raises.last.outcome == madkv.Outcome.UNKNOWN
+        resume_server()
+        with raises(madkv.Error, "nothing was read or changed"):
+            kv.transact(lambda tx: (let_pass(0.2), tx.put("late", "v")), timeout=0.1)
         """)
 
 
@@ -133,21 +146,27 @@ def test_lease_keeps_its_keys_until_it_ends_or_loses_them(_place):
             for key, value in (("w/1", "old"), ("w/1", "a"), ("w/2", "b"), ("w/3", "c")):
                 lease.put(key, value)
             assert lease.delete("w/3") and not lease.delete("w/3") and kv.get_many(["w/1", "w/3"]) == [b"a", None]
-            assert [next(watch).kind for _ in range(8)] == ["current"] + ["put"] * 7  # longer than the TTL
+            let_pass(5)
+            assert [next(watch).kind for _ in range(3)] == ["current", "put", "put"] and watch.wait(0) is None
             assert kv.get("w/2") == b"b" and not lease.wait_lost(0)
         assert kv.scan("w", "x") == []
         with raises(ValueError, "released"):
             lease.put("w/1", "late")
         with kv.lease() as later:
-            with raises(madkv.LeaseLost), kv.lease(ttl=2, on_lost=lambda _: told.set()) as earlier:
+            with raises(madkv.LeaseLost), kv.lease(ttl=1000, on_lost=lambda _: told.set()) as earlier:
+                earlier.put("w/2", "goes with it")
                 earlier.put("w/1", "same")
                 later.put("w/1", "same")
                 assert earlier.wait_lost() and told.wait()
+                while kv.get("w/2") is not None:
+                    pass
             assert kv.get("w/1") == b"same"
         async def main():
             async with madkv.AsyncClient(server_addrs=sys.argv[1]) as store:
                 holders = store.holders("boss")
                 assert await anext(holders) is None
+                with raises(asyncio.TimeoutError):
+                    await asyncio.wait_for(anext(holders), 0.01)
                 async with store.lease() as lease, store.lock("boss", holder="Zoë 1"):
                     await lease.put("w/1", "a")
                     assert await anext(holders) == "Zoë 1" == next(kv.holders("boss")) and kv.get("w/1") == b"a"
@@ -157,7 +176,7 @@ def test_lease_keeps_its_keys_until_it_ends_or_loses_them(_place):
 
 
 def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
-    """The client is closed, its thread dies or hangs, or its event loop is blocked."""
+    """The client is closed, or its thread in Python dies. If that hangs, `lost` is still right."""
     holds_alone("""
         def acquired(name):
             kv, told = madkv.Client(server_addrs=sys.argv[1]), threading.Event()
@@ -183,19 +202,11 @@ def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
         kv, lock, told = acquired("hangs")
         go_on = threading.Event()
         madkv._session.Session.take_raw = lambda *arguments: go_on.wait() and take_raw(*arguments)
+        subprocess.run([sys.argv[3], "--server_addrs", sys.argv[1], "delete", "hangs"], check=True)
         assert lock.wait_lost()
         go_on.set()
         assert told.wait()
-
-        async def main():
-            told = asyncio.Event()
-            with raises(madkv.LockLost):
-                async with madkv.AsyncClient(server_addrs=sys.argv[1]).lock("a", 2, on_lost=lambda _: told.set()) as lock:
-                    with madkv.Client(server_addrs=sys.argv[1], notice=None).lock("a"):
-                        assert lock.lost
-                    await told.wait()
-        asyncio.run(main())
-        """)
+        """, local.program_path("madkv-client"))
 
 
 def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
@@ -208,8 +219,7 @@ def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
                 waiter = threading.Thread(target=lambda: (lock := kv.lock("taken")).acquire() and lock.release())
                 waiter.start()
                 told.wait()
-                with kv.watch("door", from_now=True) as watch:
-                    assert [next(watch).kind for _ in range(3)] == ["current", "put", "put"]
+                let_pass(5)
             waiter.join()
             """, flags[1])
         holds("""
@@ -250,6 +260,94 @@ def test_lock_is_held_until_all_processes_of_the_command_have_ended(place):
             require(not stat(orphan), "a process is left")
         client(flags, "lease", "up", "web-3", "--", local.program_path("madkv-client"), *flags, "get", "up").succeeded()
         require(client(flags, "scan").succeeded() == "", "keys are left")
+
+
+def test_command_gets_each_signal_once(_place):
+    """It is sent to the whole job, to madkv-client, or to all processes of that name."""
+    script = ("import os, signal as s\nnumbers = {s.SIGHUP, s.SIGINT, s.SIGUSR1, s.SIGUSR2, s.SIGTERM}\n"
+              "s.pthread_sigmask(s.SIG_BLOCK, numbers)\nprint(os.getppid())\n"
+              "while (number := s.sigwait(numbers)) != s.SIGTERM:\n    print(int(number))")
+    with service_flags() as flags, Lines(["setsid", local.program_path("madkv-client"), *flags, "lock", "door", "--ttl",
+                                          "1000", "--", sys.executable, "-uc", script]) as lock:
+        supervisor = int(lock.take())
+        require("madkv-client" not in read(f"/proc/{supervisor}/comm") + read(f"/proc/{supervisor}/cmdline"),
+                "pkill would signal both processes")
+        for send, pid, number in ((os.killpg, lock.process.pid, signal.SIGHUP),
+                                  (os.killpg, lock.process.pid, signal.SIGINT),
+                                  (os.kill, lock.process.pid, signal.SIGUSR1), (os.kill, supervisor, signal.SIGUSR2)):
+            send(pid, number)
+            lock.expect(str(int(number)))
+        lock.process.terminate()
+        require(not lock.until(None) and lock.process.wait(END_TIMEOUT_S) == EXIT_OK, "a signal came twice")
+
+
+def test_claims_and_the_arguments_of_acquire(_place):
+    """A lease fences, although its successor gives the key the same value."""
+    holds_alone("""
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        with kv.lease(ttl=1000) as later, raises(madkv.LeaseLost), kv.lease(ttl=1000) as lease:
+            with raises(ValueError, "without keys"):
+                kv.transact(lambda tx: tx.holds(lease))
+            assert lease.create("job", "mine") and not lease.create("job", "x") and not later.create("job", "mine")
+            runs = []
+            def work(tx):
+                tx.holds(lease)
+                runs.append(runs or lease.put("job", "mine"))
+                tx.incr("done", ttl=500)
+            kv.transact(work)
+            assert len(runs) == 2 and kv.incr("done") == 2 and 0 < ttl_of("done") <= 500
+            assert kv.incr("done", ttl=None) == 3 and ttl_of("done") is None
+            assert kv.delete("job") and later.create("job", "mine")
+            with raises(madkv.LeaseLost):
+                kv.transact(work)
+            assert kv.get("done") == b"3" and not kv.check(madkv.Check().holds(lease))
+
+        assert (first := kv.lock("door", ttl=1000)).acquire(blocking=False)
+        second = kv.lock("door", ttl=1000)
+        assert not second.acquire(False) and not second.acquire(blocking=False)
+        with raises(ValueError, "blocking=True"):
+            second.acquire(False, 1)
+        threading.Thread(target=lambda: (let_pass(1.5), first.release())).start()
+        assert second.acquire(True)
+
+        released = threading.Event()
+        def release(lock):
+            with raises(madkv.LockLost):
+                lock.release()
+            released.set()
+        with raises(madkv.LockLost), kv.lock("gate", ttl=1000, on_lost=release):
+            kv.delete("gate")
+            released.wait()
+        """)
+
+
+@pytest.mark.slow
+@pytest.mark.cases("turns", few=1, many=6)
+def test_living_holders_keep_their_locks_whatever_they_do(place, turns):
+    """Two processes take turns at each lock, for longer than its TTL. Leaders die, and the other partition is down."""
+    modes = ("compute", "fork", "block", "fence")
+    with place.cluster(1, 2, 3) as cluster, contextlib.ExitStack() as stack:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        owners = {f"k{number}": client(flags, "where", f"k{number}").succeeded()[:2] for number in range(20)}
+        names, far = [key for key in owners if owners[key] == "s0"], max(owners, key=owners.get)
+        holders = [stack.enter_context(running(
+            [sys.executable, os.path.join(HERE, "lock_holder.py"), cluster.manager_addrs, mode, name, far,
+             place.path(mode), str(turns)], library_environment(), stderr=None))
+            for mode, name in zip(modes, names[:len(modes)], strict=True) for _ in range(2)]
+        wait_until("writing under a fence", lambda: client(flags, "get", far).status == EXIT_OK)
+        for replica in range(3):
+            cluster.pause(f"s1.{replica}")
+        for turn in range(1, 2 * turns + 1):
+            wait_until("held", lambda turn=turn: all(
+                os.path.exists(place.path(mode)) and len(read(place.path(mode)).split()) >= turn for mode in modes))
+            kill(cluster, leader := cluster.leader("s0"))
+            cluster.restart(leader)
+        require([one.wait(TOOL_TIMEOUT_S) for one in holders] == [EXIT_OK] * len(holders), "a holder failed")
+        for replica in range(3):
+            cluster.resume(f"s1.{replica}")
+        for mode in modes:
+            tokens = list(map(int, read(place.path(mode)).split()))
+            require(tokens == sorted(set(tokens)), f"{mode}: the tokens are {tokens}")
 
 
 def test_command_gets_sigterm_and_then_sigkill_before_the_next_holder_begins(_place):

@@ -56,10 +56,10 @@ def test_dead_partition_delays_no_task_that_needs_another(place):
                     await tx.get(dead)
                 kv = madkv.AsyncClient(sys.argv[1], notice=None)
                 stuck = [asyncio.create_task(kv.incr(dead)) for _ in range(2000)]
-                async with kv.watch(live, from_now=True) as watch, kv.lock(live, ttl=4) as lock:
+                async with kv.lock(live, ttl=4) as lock:
                     stuck += [asyncio.create_task(call) for _ in range(300) for call in (kv.transact(fenced),
                                                                                          kv.scan("a", "z"))]
-                    assert [(await anext(watch)).kind for _ in range(3)] == ["current", "put", "put"]
+                    assert not await lock.wait_lost(4)
                     assert set(await asyncio.gather(*(kv.get(live) for _ in range(500)))) == {lock.holder}
                     with raises(madkv.Error, "waited for its turn"):
                         await kv.put(dead, "v", timeout=0.1)
@@ -72,8 +72,7 @@ def test_dead_partition_delays_no_task_that_needs_another(place):
 @pytest.mark.slow
 @pytest.mark.alone
 def test_greenlets_run_while_others_wait(_place):
-    """So a holder that makes call after call keeps its lock. Its renewals share one thread with 1,000 greenlets, which
-    need a processor for a good part of the TTL."""
+    """Also beside a holder that makes call after call. The only other thread is the library's, which renews."""
     address = nobody()
     with service(address):
         said, _ = python("""
@@ -83,9 +82,9 @@ def test_greenlets_run_while_others_wait(_place):
             def turn():
                 with kv.lock("door"):
                     return kv.incr("turns")
-            with kv.watch("door", from_now=True) as watch, kv.lock("door", ttl=2):
+            with kv.lock("door", ttl=2) as lock:
                 waiters = [gevent.spawn(turn) for _ in range(50)]
-                renewals = gevent.spawn(lambda: [next(watch) for _ in range(7)])  # longer than the TTL
+                renewals = gevent.spawn(lock.wait_lost, 3)  # longer than the TTL
                 while not renewals.ready():
                     kv.get("k")
                 gevent.joinall([gevent.spawn(kv.incr, "calls") for _ in range(1000)], raise_error=True)
@@ -100,7 +99,7 @@ def test_greenlets_run_while_others_wait(_place):
                 os._exit(turn() - 51)
             print(os.waitpid(child, 0)[1], turn())
             """, address)
-    require(said == "True 1 b'1000'\nTrue\n0 52\n", f"it said {said!r}")
+    require(said == "True 2 b'1000'\nTrue\n0 52\n", f"it said {said!r}")
 
 
 def test_scan_without_memory_is_an_error_and_the_client_goes_on(_place):

@@ -34,6 +34,10 @@ def raises(kind, *words):
 def ttl_of(key):
     with madkv.Client(server_addrs=sys.argv[1]) as other:
         return other.check(madkv.Check().get(key)).items[0].ttl
+def let_pass(seconds):
+    with madkv.Client(server_addrs=sys.argv[1]) as other, other.watch("clock", from_now=True) as watch:
+        other.put("clock", "v", ttl=seconds)
+        assert [next(watch).kind for _ in range(3)] == ["current", "put", "expired"]
 def stop_server():
     os.kill(int(sys.argv[2]), signal.SIGSTOP)
     while any(") T " not in open(f"/proc/{sys.argv[2]}/task/{task}/stat").read()
@@ -241,11 +245,13 @@ def test_lock_is_renewed_and_tells_its_holder_when_it_is_lost(_place):
                 first.release()
                 os._exit(0 if was_lost else 1)
             assert os.wait()[1] == 0
-            assert [next(watch).kind for _ in range(7)] == ["current"] + ["put"] * 6  # longer than the TTL
+            let_pass(5)
+            assert [next(watch).kind for _ in range(2)] == ["current", "put"] and watch.wait(0) is None
+            assert kv.check(madkv.Check().has_version("door", first.token))
             assert kv.check(madkv.Check().holds(first)) and not first.lost
         assert kv.get("door") is None and not first.lost and not told.is_set()
 
-        with raises(madkv.LockLost, "door"), kv.lock("door", ttl=2, on_lost=lambda _: told.set()) as second:
+        with raises(madkv.LockLost, "door"), kv.lock("door", ttl=1000, on_lost=lambda _: told.set()) as second:
             kv.delete("door")
             with kv.lock("door") as third:
                 assert first.token < second.token < third.token
@@ -266,7 +272,7 @@ def test_lock_is_renewed_and_tells_its_holder_when_it_is_lost(_place):
 
 
 def test_cancelled_calls_leave_the_async_client_usable(_place):
-    """More of them than fit in flight, a wait for an event, and a wait for a lock. No thread is started."""
+    """More of them than fit in flight, a wait for an event, and a wait for a lock. Only locks start a thread."""
     holds_alone("""
         async def cancel(*works):
             tasks = [asyncio.ensure_future(work) for work in works]
@@ -300,7 +306,7 @@ def test_cancelled_calls_leave_the_async_client_usable(_place):
                 async with kv.lock("short", ttl=2, on_lost=lambda _: told.set()):
                     await kv.delete("short")
                     await told.wait()
-            assert len(os.listdir("/proc/self/task")) == 1
+            assert len(os.listdir("/proc/self/task")) == 2
         async def in_another_loop(kv):
             async def kinds():
                 return [event.kind async for event in watch]

@@ -36,6 +36,9 @@ struct model {
     wire_time now;                      /* the time on all clocks */
     struct span name;                   /* the key's name */
     bool is_lock;                       /* the clients want a lock; else a lease */
+    bool is_claim;                      /* that lease takes only an absent key */
+    bool keeps_versions;                /* the service uses the feature RENEWALS */
+    wire_time ttl;                      /* of the key */
     bool has_faults;                    /* calls get lost, and clients give up or crash */
     struct pair pairs[PAIRS_MAX];       /* the service's pairs */
     size_t pair_count;                  /* places that were ever used */
@@ -114,7 +117,9 @@ static void apply_check(struct model *self, struct span body, struct wire_writer
         assert(wire_key_slot(effect->key, true) == wire_key_slot(self->name, true));
         if (effect->kind == WIRE_EFFECT_PUT)
             put(self, effect->key, effect->value, expiry);
-        if (effect->kind == WIRE_EFFECT_LIVE)
+        if (wire_check_is_renewal(&check) && self->keeps_versions)
+            find(self, effect->key)->expiry = expiry;
+        else if (effect->kind == WIRE_EFFECT_LIVE)
             put(self, effect->key, span_text(before.value), expiry);
         if (effect->kind == WIRE_EFFECT_DELETE)
             find(self, effect->key)->key.size = 0;
@@ -184,7 +189,8 @@ static void begin(struct model *self, struct client *client)
         .key = self->name,
         .value = span_text(self->is_lock ? "web-3" : "same for all"),
         .is_lock = self->is_lock,
-        .ttl = TTL,
+        .is_claim = self->is_claim,
+        .ttl = self->ttl,
         .wait = has_limit ? draw(self, 3) * draw(self, TTL) : WIRE_NEVER,
         .seed = {wire_random_next(&self->random), wire_random_next(&self->random)}};
     client->lease = lease_new(&config, self->now);
@@ -247,6 +253,8 @@ static wire_time step(struct model *self, struct client *client)
     if (lease->state == LEASE_HELD && self->is_lock) /* so no other client holds it */
         assert(
             span_equal(span_text(find(self, self->name)->value), wire_writer_span(&lease->value)));
+    if (lease->state == LEASE_HELD && self->is_claim && self->keeps_versions)
+        assert(find(self, self->name)->version == lease->token);
     if ((lease->state == LEASE_HELD || lease->state == LEASE_LOST) && !client->has_held)
         note_turn(self, client);
     return wire_time_min(wire_time_min(lease_deadline(lease), client->leaves),
@@ -259,9 +267,10 @@ static bool wake_watchers(struct model *self)
     bool has_woken = false;
     for (struct client *one = self->clients; one < self->clients + self->client_count; one++) {
         struct lease *lease = one->lease;
-        if (lease != NULL && lease->watched.size > 0 && lease->not_before > self->now &&
+        if (lease != NULL && lease->state == LEASE_WAITING && lease->watched.size > 0 &&
+            lease->not_before > self->now &&
             !is_there(self, find(self, queue_span(&lease->watched)))) {
-            lease_wake(lease, self->now);
+            lease_see(lease, self->now, false, 0);
             has_woken = true;
         }
     }
@@ -293,6 +302,8 @@ static struct model *model_new(uint64_t seed, size_t clients, wire_time arrivals
     self->random.state = seed;
     self->name = span_text(names[seed % 4]);
     self->is_lock = true;
+    self->ttl = TTL;
+    self->keeps_versions = seed % 3 != 0;
     self->now = WIRE_SECOND;
     self->client_count = clients;
     for (size_t i = 0; i < clients; i++)
@@ -337,6 +348,7 @@ TEST(test_lock_has_one_holder_and_leaves_no_key_whatever_fails)
         struct model *model = model_new(seed, 6, 3 * TTL);
         model->has_faults = true;
         model->is_lock = seed % 5 != 0;
+        model->is_claim = seed % 10 == 0;
         for (size_t i = 0; i < model->client_count; i++)
             model->clients[i].crashes = draw(model, 6) == 0;
         run(model);
@@ -402,6 +414,51 @@ TEST(test_lease_does_not_delete_the_key_of_its_successor)
     run(model);
     ck_assert(is_there(model, find(model, model->name)));
     model_end(model);
+}
+
+/* Lets the only client work for a second, and keeps it from leaving. */
+static struct lease *live_on(struct model *self)
+{
+    for (const wire_time end = self->now + WIRE_SECOND; self->now < end; self->now += WIRE_MS) {
+        self->clients->leaves = WIRE_NEVER;
+        step(self, self->clients);
+    }
+    return self->clients->lease;
+}
+
+static void leave_and_end(struct model *self)
+{
+    leave(self, self->clients);
+    run(self);
+    model_end(self);
+}
+
+TEST_LOOP(test_holder_checks_its_key_as_soon_as_another_client_has_changed_it, 0, 2)
+{
+    struct model *model = model_new(1, 1, 1);
+    model->ttl = 600 * WIRE_SECOND;
+    model->is_lock = false;
+    struct lease *lease = live_on(model);
+    ck_assert(span_equal(queue_span(&lease->watched), model->name));
+    lease_see(lease, model->now, true, lease->token);
+    ck_assert(live_on(model)->state == LEASE_HELD && model->commands == 1);
+    model->commands++;
+    put(model, model->name, span_text("other"), _i == 0 ? 0 : WIRE_NEVER);
+    lease_see(lease, model->now, _i != 0, _i == 0 ? 0 : model->commands);
+    ck_assert_int_eq(live_on(model)->state, LEASE_LOST);
+    leave_and_end(model);
+}
+
+TEST(test_entry_of_a_waiter_lasts_ten_seconds_whatever_the_ttl)
+{
+    struct model *model = model_new(1, 1, 1);
+    model->ttl = 600 * WIRE_SECOND;
+    put(model, model->name, span_text("other"), WIRE_NEVER);
+    for (int i = 0; i < 15; i++) {
+        const struct pair *entry = find(model, queue_span(&live_on(model)->entry));
+        ck_assert(is_there(model, entry) && entry->expiry <= model->now + 10 * WIRE_SECOND);
+    }
+    leave_and_end(model);
 }
 
 TEST(test_longest_names_have_queues_of_their_own)

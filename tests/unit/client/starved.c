@@ -14,7 +14,7 @@ void *__wrap_malloc(size_t size);
 void *__wrap_calloc(size_t count, size_t size);
 void *__wrap_realloc(void *old, size_t size);
 
-static long allowed; /* allocations that still succeed; all later ones fail */
+static _Atomic long allowed; /* allocations that still succeed; all later ones fail */
 
 void *__wrap_malloc(size_t size)
 {
