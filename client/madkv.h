@@ -376,12 +376,13 @@ bool madkv_lease_release(struct madkv *kv, uint64_t lease);
 /* Releases it, and gives up its number: no result of it comes any more. Each lease ends so. */
 bool madkv_lease_forget(struct madkv *kv, uint64_t lease);
 
-/* What any thread may read of a lease, by atomic loads and without the handle. */
+/* What any thread may use of a lease, by atomic loads and stores and without the handle. */
 struct madkv_lease_view {
     int64_t valid_until_us; /* it is lost at that time of CLOCK_BOOTTIME, unless it is renewed before; 0: it is lost */
     uint64_t version;       /* of its key, for a guard */
+    bool is_dropped;        /* set by the program: the lease is released in place of its next renewal */
 };
-/* Has the library keep *view current, from the moment that the lease is held until its release. */
+/* Has the library keep *view current while the lease is held. It uses *view until madkv_lease_forget or madkv_close. */
 bool madkv_lease_show(struct madkv *kv, uint64_t lease, struct madkv_lease_view *view);
 
 /* Blocks like madkv_lock_acquire, but can also take a lease, or name the holder. Use madkv_lock_renew and

@@ -64,6 +64,7 @@ uint64_t leases_next_news(struct madkv *kv)
     while (!one->has_news)
         one = TAILQ_NEXT(one, link);
     one->has_news = false;
+    one->was_seen_held |= one->lease->state == LEASE_HELD;
     kv->renewer->news--;
     pthread_mutex_unlock(&kv->renewer->mutex);
     return one->number;
@@ -182,10 +183,11 @@ enum madkv_outcome madkv_lease_create(struct madkv *kv, const struct madkv_leasi
 bool madkv_lease_status(struct madkv *kv, uint64_t lease, struct madkv_lease_status *status)
 {
     HANDLE_ENTER(kv, false);
-    const struct renewed *one = lock_lease(kv, lease);
+    struct renewed *one = lock_lease(kv, lease);
     if (one == NULL)
         return false;
     const struct lease *of = one->lease;
+    one->was_seen_held |= of->state == LEASE_HELD;
     const wire_time left = lease_valid_until(of) - client_clock();
     *status = (struct madkv_lease_status){.state = (enum madkv_lease_state)of->state,
                                           .token = of->token,
@@ -255,6 +257,7 @@ static bool end_lease(struct madkv *kv, uint64_t lease, bool forgets)
         kv->renewer->news -= one->has_news;
         one->has_news = false;
         one->is_forgotten = true;
+        one->view = NULL;
     }
     unlock_changed(kv, one);
     return true;

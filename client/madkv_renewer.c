@@ -143,7 +143,9 @@ static wire_time advance(struct renewer *self, struct renewed *one, wire_time no
 {
     struct lease *lease = one->lease;
     struct client_call call;
-    if (one->cancels && lease->flight != LEASE_IDLE)
+    if (one->view != NULL && __atomic_load_n(&one->view->is_dropped, __ATOMIC_SEQ_CST))
+        one->cancels |= lease_release(lease, now);
+    if ((one->cancels && lease->flight != LEASE_IDLE) || now >= lease_gives_way_at(lease))
         client_net_cancel(self->net, one->call);
     one->cancels = false;
     if (client_core_unfinished(client_net_core(self->net)) >= CALLS_MAX &&
@@ -152,10 +154,13 @@ static wire_time advance(struct renewer *self, struct renewed *one, wire_time no
     if (lease_advance(lease, now, &self->body, &call)) {
         one->call = client_net_submit(self->net, client_clock(), &call);
         assert(one->call != 0);
+        one->partition = client_core_partition(client_net_core(self->net), call.key);
     }
+    one->cannot_watch &= one->told_renewed == lease->renewed;
     keep_watch(self, one, now);
     tell_change(self, one);
-    return wire_time_min(lease_deadline(lease), tell_blocker(self, one, now));
+    return wire_time_min(wire_time_min(lease_deadline(lease), lease_gives_way_at(lease)),
+                         tell_blocker(self, one, now));
 }
 
 static void remove_lease(struct renewer *self, struct renewed *one)
@@ -167,6 +172,19 @@ static void remove_lease(struct renewer *self, struct renewed *one)
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
+static void take_answer(struct renewer *self, struct renewed *one, const struct client_done *done)
+{
+    struct renewed *other;
+    lease_answer(one->lease, client_clock(), done);
+    if (done->op != WIRE_KV_CHECK || done->outcome != CLIENT_OK)
+        return;
+    TAILQ_FOREACH(other, &self->leases, link)
+    {
+        other->lease->passed += other->call < one->call && other->partition == one->partition;
+        other->due = wire_time_min(other->due, lease_gives_way_at(other->lease));
+    }
+}
+
 static void take_result(struct renewer *self, struct client_done *done)
 {
     struct renewed *one;
@@ -175,7 +193,7 @@ static void take_result(struct renewer *self, struct client_done *done)
     TAILQ_FOREACH(one, &self->leases, link)
     {
         if (done->call == one->call)
-            lease_answer(one->lease, client_clock(), done);
+            take_answer(self, one, done);
         else if (done->call != one->watch)
             continue;
         else if (done->outcome == CLIENT_OK)
@@ -212,14 +230,14 @@ static wire_time advance_all(struct renewer *self)
     return due;
 }
 
-/* The first round cancels the calls in flight, and the second sends the deletes. */
+/* Releases what the program has not got yet. The first round cancels the calls in flight, and the second sends the deletes. */
 static void leave(struct renewer *self)
 {
     struct renewed *one;
     TAILQ_FOREACH(one, &self->leases, link)
     {
-        if (one->lease->state == LEASE_WAITING)
-            one->cancels = lease_release(one->lease, client_clock());
+        if (!one->was_seen_held)
+            one->cancels |= lease_release(one->lease, client_clock());
         one->due = 0;
     }
     advance_all(self);

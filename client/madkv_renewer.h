@@ -24,15 +24,17 @@ struct renewed {
     uint64_t number;           /* as the program knows it */
     bool is_reported;          /* madkv_wait tells its changes */
     bool has_news;             /* madkv_wait has a change to tell */
+    bool was_seen_held;        /* the program was told of it while it was held */
     bool cancels;              /* the call in flight is to be cancelled */
     bool is_forgotten; /* the program is done with it; the thread frees it after the deletes */
     struct madkv_lease_view *view; /* of madkv_lease_show; NULL: none */
 
     wire_time due;          /* when it has to advance */
     uint64_t call;          /* its last one */
+    int partition;          /* where that went */
     uint64_t watch;         /* of lease->watched; 0: none */
     bool is_there;          /* the watched key is there, by the events so far */
-    bool cannot_watch;      /* a watch has failed */
+    bool cannot_watch;      /* a watch has failed since the last renewal */
     bool has_said;          /* a notice has named the holder that it waits for */
     enum lease_state told;  /* the last change led to this state ... */
     wire_time told_renewed; /* ... and this renewal */

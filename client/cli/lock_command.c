@@ -33,7 +33,6 @@ enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127, EXIT_SIGNALLED = 128 };
 #define GRACE_MAX (5 * WIRE_SECOND) /* from SIGTERM to SIGKILL, or a tenth of the TTL */
 #define REPORT SIGRTMIN /* from the first process; its value is the signal that came there */
 #define SPREAD_TIME (100 * WIRE_MS) /* in which a sender signals all processes of a job */
-#define REPORT_TIME WIRE_SECOND     /* in which the first process reports a signal */
 #define LEAVE_TIME WIRE_SECOND      /* that a release waits for the service after a signal */
 
 /* A signal that is yet to be passed on. */
@@ -68,15 +67,30 @@ static bool is_ignored(int number)
     return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
+/* The first process has reported all signals that it had when the supervisor asked. */
+static void note_echo(struct supervisor *self)
+{
+    for (int number = 1; number < NSIG; number++) {
+        if (self->arrivals[number].due == WIRE_NEVER)
+            self->arrivals[number].due = client_clock() + SPREAD_TIME;
+    }
+}
+
 static void note_signal(struct supervisor *self, const struct signalfd_siginfo *came)
 {
     const bool is_report = (int)came->ssi_signo == REPORT;
     const int number = is_report ? came->ssi_int : (int)came->ssi_signo;
-    if (number <= 0 || number >= NSIG || number == SIGCHLD)
+    if (number == REPORT)
+        note_echo(self);
+    if (number <= 0 || number >= REPORT || number == SIGCHLD)
         return;
     struct arrival *arrival = &self->arrivals[number];
-    if (is_report ? !arrival->at_first : arrival->due == 0)
-        arrival->due = client_clock() + (is_report ? SPREAD_TIME : REPORT_TIME);
+    if (is_report && !arrival->at_first) {
+        arrival->due = client_clock() + SPREAD_TIME;
+    } else if (arrival->due == 0 && getppid() == self->first) {
+        arrival->due = WIRE_NEVER;
+        kill(self->first, REPORT); /* which it reports after any signal with a lower number */
+    }
     *(is_report ? &arrival->at_first : &arrival->at_supervisor) = true;
     self->ending = is_ignored(number) ? self->ending : number;
 }
@@ -88,7 +102,6 @@ static void wait_until(struct supervisor *self, wire_time moment)
 {
     struct pollfd ready[] = {{.fd = self->signals, .events = POLLIN},
                              {.fd = madkv_descriptor(self->kv), .events = POLLIN}};
-    struct signalfd_siginfo came;
     struct madkv_result result;
     const wire_time left = wire_time_min(moment, client_clock() + WIRE_SECOND) - client_clock();
     poll(ready, 2, left < 0 ? 0 : (int)(left / WIRE_MS) + 1);
@@ -99,7 +112,7 @@ static void wait_until(struct supervisor *self, wire_time moment)
         self->status = (struct madkv_lease_status){MADKV_LEASE_FAILED, .outcome = MADKV_HUNG_UP};
     if (self->status.state == MADKV_LEASE_HELD)
         self->valid_until = asked + self->status.valid_ms * WIRE_MS;
-    while (read(self->signals, &came, sizeof came) > 0)
+    for (struct signalfd_siginfo came; read(self->signals, &came, sizeof came) > 0;)
         note_signal(self, &came);
 }
 
@@ -113,6 +126,10 @@ static bool release(struct supervisor *self)
             end = client_clock() + LEAVE_TIME;
         wait_until(self, end);
     }
+    if (self->status.state < MADKV_LEASE_RELEASED && self->status.was_held)
+        wire_say(
+            "the service has not confirmed the release of '%s', which may stay until its TTL ends",
+            (const char *)self->what->key);
     return self->status.was_held;
 }
 
@@ -174,8 +191,9 @@ static bool reap(struct supervisor *self)
             self->command = 0;
             self->command_status = status;
             self->say_at = client_clock() + WIRE_SECOND;
-            if (WIFEXITED(status) && for_others(self->owed) != SIGTERM)
-                self->owed = 0; /* the command has handled it, as a reload or the like */
+            if (WIFEXITED(status) && for_others(self->ending) != SIGTERM)
+                self->owed = self->ending =
+                    0; /* the command has handled it, as a reload or the like */
         }
     }
     return ended == 0;
@@ -226,7 +244,6 @@ static wire_time end_in_time(struct supervisor *self)
 
 static void supervise(struct supervisor *self)
 {
-    memset(self->arrivals, 0, sizeof self->arrivals); /* ignored signals from before the command */
     while (reap(self) && client_clock() < self->kill_at) {
         const wire_time due = pass_on(self);
         if (client_clock() >= self->say_at) {

@@ -16,6 +16,7 @@ enum {
 #define ONE_TRY_TIME (10 * WIRE_SECOND)  /* the time for one try, if calls have no timeout */
 #define LEAVE_TIME (250 * WIRE_MS)       /* a failure is told after the deletes, or after this */
 #define ENTRY_TTL_MAX (10 * WIRE_SECOND) /* a dead waiter delays the others no longer */
+#define GIVE_WAY_AFTER (500 * WIRE_MS)   /* a usual wait for a transaction's lock is shorter */
 #define WATCH_AFTER (100 * WIRE_MS)      /* a shorter turn is not worth a watch */
 
 static wire_time later(wire_time one, wire_time other)
@@ -334,9 +335,15 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
     call->outwaits_others = true; /* a standby goes on after a restore */
     self->flight = step;
     self->sent = now;
-    self->seen = 0;
+    self->seen = self->passed = 0;
     self->values_sent = self->values;
     return true;
+}
+
+wire_time lease_gives_way_at(const struct lease *self)
+{
+    const bool is_passed = self->flight >= LEASE_JOIN && self->passed >= WIRE_SESSION_WINDOW / 2;
+    return is_passed ? self->sent + GIVE_WAY_AFTER : WIRE_NEVER;
 }
 
 static wire_time call_due(const struct lease *self)
@@ -499,6 +506,7 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
         self->may_have_key = false; /* the service refuses the delete: the key has to expire */
     if (step == LEASE_LEAVE && !is_unknown)
         self->entry.size = 0;
+    self->seen = UINT64_MAX; /* a holder may have asked because of its watch */
     if (self->state == LEASE_HELD || is_delete)
         self->not_before = now + RETRY_TIME;
     if (is_delete && self->state == LEASE_ENDING)

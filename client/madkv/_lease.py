@@ -44,7 +44,7 @@ class _LeaseState(Holder, Fence):
         return check
 
     def _judge_fence(self, has_failed: bool) -> None:
-        """A guard also fails after the lease's own `put`. So the transaction runs again, until the lease knows."""
+        """A guard also fails beside the lease's own `put`. So the transaction runs again, until the lease knows."""
         self._require_held(Outcome.FAILED)
 
     def _find(self, name: bytes) -> LeasedKey | None:

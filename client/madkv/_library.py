@@ -103,7 +103,7 @@ class RawLeaseStatus(ctypes.Structure):
 class RawLeaseView(ctypes.Structure):
     """struct madkv_lease_view"""
 
-    _fields_ = [("valid_until_us", ctypes.c_int64), ("version", ctypes.c_uint64)]
+    _fields_ = [("valid_until_us", ctypes.c_int64), ("version", ctypes.c_uint64), ("is_dropped", ctypes.c_bool)]
 
 
 def _open_library() -> ctypes.CDLL:

@@ -98,6 +98,7 @@ class Holding:  # pylint: disable=too-many-instance-attributes
         """Begins the release. If an exception interrupts that, the key's next renewal completes it."""
         self.has_lost, self.is_wanted = self.is_lost, False
         for key in list(self.keys.values()):
+            key.view.is_dropped = True  # the event loop may never run again
             self.update(key)
         self.renewer.soon(self.waiters.wake)
         self.block = None
@@ -138,7 +139,7 @@ class Renewer(Shared):
             for holding, key in keys.values():
                 if not holding.is_wanted or not key.is_wanted:
                     LIBRARY.madkv_lease_release(session.handle, key.number)
-                elif key.valid_until != math.inf:
+                elif key.state in (State.HELD, State.LOST):
                     self._tell_loss(holding)
         self._keys.clear()
         super().end_users()

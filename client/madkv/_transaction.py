@@ -42,8 +42,7 @@ class Attempt:
         self._spare: dict[bytes, Item] = {}  # of those: as the last read found them; no guard, until they are used
         self._writes: dict[bytes, tuple[bytes | None, Ttl]] = {}  # value and TTL; None: delete
         self._adds: dict[bytes, tuple[int, Ttl]] = {}  # to keys that have no write
-        self._fences = Check()  # the guards of locks and leases
-        self._locks: list[Fence] = []  # for each of those
+        self._locks: list[Fence] = []
 
     def _require_running(self) -> None:
         if self.has_ended:
@@ -52,12 +51,14 @@ class Attempt:
             raise _Conflict()
 
     def _require_room(self, more_guards: int) -> None:
-        if len(self._reads) + len(self._locks) + more_guards > CHECK_MAX:
+        if len(self._reads) + len(functools.reduce(Check.holds, self._locks, Check()).guards) + more_guards > CHECK_MAX:
             raise Invalid(f"a transaction reads at most {CHECK_MAX} keys, locks included", Outcome.INVALID)
 
     async def _check(self, add_effects: Callable[[Check], object]) -> Checked:
-        check, locks = Check(), self._locks.copy()
-        check.guards += self._fences.guards
+        check = Check()
+        locks: list[Fence] = []  # for each guard
+        for lock in self._locks:
+            locks += [lock] * (len(check.holds(lock).guards) - len(locks))
         for key, item in self._reads.items():
             if item.found:
                 check.has_version(key, item.version)
@@ -130,8 +131,7 @@ class Attempt:
         guards = Check().holds(lock).guards
         lock._judge_fence(has_failed=False)  # pylint: disable=protected-access
         self._require_room(len(guards))
-        self._fences.guards += guards
-        self._locks += [lock] * len(guards)
+        self._locks = [*self._locks, lock]
 
     def _add_writes(self, check: Check) -> None:
         for key, (amount, ttl) in self._adds.items():

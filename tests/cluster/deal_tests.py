@@ -247,6 +247,23 @@ def test_followers_that_answer_reads_give_no_value_of_a_kept_key(place: Place) -
             require(reader.call("GET b") == ["GET b 2"], "the transfer is not seen after its answer")
 
 
+def test_lease_that_waits_for_a_kept_key_holds_up_no_other(place: Place) -> None:
+    """They share a session, whose window has fewer places than the other one makes writes."""
+    disks = Disks(place.path("disks"))
+    with place.cluster(1, 2, 1, disks=disks) as cluster, kept_transfer(cluster, disks):
+        python("""
+            import asyncio, sys, madkv
+            async def main():
+                kv = madkv.AsyncClient(sys.argv[1], notice=None)
+                stuck = asyncio.create_task(kv.lease().create("b", "v"))
+                async with kv.lease(ttl=1000) as lease:
+                    for number in range(100):
+                        await lease.put(sys.argv[2], str(number))
+                await asyncio.gather(stuck, return_exceptions=True)
+            asyncio.run(main())
+            """, cluster.manager_addrs, key_beside_b(cluster))
+
+
 def test_transfer_ends_although_the_disk_that_keeps_its_part_is_full(place: Place) -> None:
     """Writes are refused there by then; END is not, or the key would stay kept."""
     disks = Disks(place.path("disks"))

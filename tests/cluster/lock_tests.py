@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -42,7 +43,7 @@ def test_waiters_get_the_lock_in_order_for_few_commands(place, waiters):
         flags = ["--manager_addrs", cluster.manager_addrs]
         name = next(name for name in ("apple", "pear") if client(flags, "where", name).stdout.startswith("s0"))
         cluster.kill("s1.0")
-        before = figure(cluster, "s0.0", "proposer.commands")
+        before, began = figure(cluster, "s0.0", "proposer.commands"), time.monotonic()
         holds("""
             async def main():
                 async def turn(number):
@@ -62,7 +63,8 @@ def test_waiters_get_the_lock_in_order_for_few_commands(place, waiters):
             """, cluster.manager_addrs, str(waiters), cluster.topology.address("s0.0"), name)
         used = figure(cluster, "s0.0", "proposer.commands") - before
         say(f"{waiters} turns took {used} commands")
-        require(2 * waiters <= used <= 5 * waiters, f"{waiters} turns took {used} commands")
+        renewals = (time.monotonic() - began) // 2.5   # of each waiter's entry, at most
+        require(2 * waiters <= used <= (5 + renewals) * waiters, f"{waiters} turns took {used} commands")
         come_back(cluster, "s1.0")
         require(client(flags, "scan").succeeded() == "", "keys are left")
 
@@ -210,7 +212,8 @@ def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
 
 
 def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
-    """By a finalizer, when the client's thread no longer runs; or by `close`, after a cancelled release."""
+    """By a finalizer, when the client's thread no longer runs; or by `close`, after a cancelled release; or by the
+    library, when the event loop no longer runs."""
     with service_flags() as flags:
         holds("""
             told = threading.Event()
@@ -231,6 +234,17 @@ def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
                     release.send(None)
                     release.close()
             asyncio.run(main())
+            async def abandoned():
+                async with madkv.AsyncClient(server_addrs=sys.argv[1]).lock("abandoned", ttl=4):
+                    asyncio.get_running_loop().stop()
+                    await asyncio.Future()
+            (loop := asyncio.new_event_loop()).set_exception_handler(lambda *_: None)
+            task = loop.create_task(work := abandoned())
+            loop.run_forever()
+            with contextlib.suppress(RuntimeError):  # it cannot wait for the release
+                work.close()
+            while kv.get("abandoned"):
+                let_pass(0.1)
             def holding():
                 with kv.lock("exit", ttl=1000), kv.lease(ttl=1000) as lease:
                     yield lease.put("worker", "v")
@@ -295,7 +309,7 @@ def test_claims_and_the_arguments_of_acquire(_place):
                 runs.append(runs or lease.put("job", "mine"))
                 tx.incr("done", ttl=500)
             kv.transact(work)
-            assert len(runs) == 2 and kv.incr("done") == 2 and 0 < ttl_of("done") <= 500
+            assert len(runs) == 1 and kv.incr("done") == 2 and 0 < ttl_of("done") <= 500
             assert kv.incr("done", ttl=None) == 3 and ttl_of("done") is None
             assert kv.delete("job") and later.create("job", "mine")
             with raises(madkv.LeaseLost):

@@ -16,7 +16,7 @@
  * A *renewal* has one guard, and one LIVE of the same key whose amount is WIRE_RENEWAL. If the pair
  * has a TTL, that is no write: it keeps the version, wakes no watcher, and does not wait for
  * transactions that only read the key. Older programs ignore the amount, and so does a group until
- * it uses the feature RENEWALS: there a renewal is a write, so that a holder never has to wait. */
+ * it uses the feature RENEWALS: there a renewal is a write, so that a holder needs no upgrade. */
 #ifndef MADKV_WIRE_CHECK_H
 #define MADKV_WIRE_CHECK_H
 
