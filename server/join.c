@@ -29,6 +29,12 @@ static void find_managers(struct node *node)
     stored_read(node, joiner.identity.cluster);
     bool has_all = stored_avoid_strangers(node);
     read_shape(node);
+    if (joiner.result.error == WIRE_OK &&
+        joiner.result.shape.map.cluster != joiner.identity.cluster && !has_all) {
+        has_all = stored_avoid_strangers(node); /* the stranger was too late for the first look */
+        if (has_all)
+            read_shape(node);
+    }
     if (joiner.result.error == WIRE_FAILED && !has_all && stored_add_managers(node))
         read_shape(node);
     if (client_ask_refusal() != NULL)

@@ -19,7 +19,7 @@ def copy_running(place, cluster, name):
     shutil.copytree(cluster.data_path(name), place.path("clone"))
     cluster.resume(name)
     slot = figure(cluster, name, "acceptor.chosen_slot")
-    cluster.wait_for("compared", lambda status: all(
+    cluster.wait_for("compared", lambda status: status["servers_known"] and all(
         local.nodes_in(status)[peer]["figures"].get(f"peer_{replica}.same_slot", 0) > slot for peer in peers))
     return peers
 

@@ -66,7 +66,7 @@ def wait_witnessed(cluster, name, witness=None):
     slot = figure(cluster, name, "acceptor.chosen_slot")
     group, replica = name.split(".")
     witness = witness or f"{group}.{(int(replica) + 1) % 3}"
-    cluster.wait_for("witnessed", lambda status: local.nodes_in(status)[witness]["figures"].get(
+    cluster.wait_for("witnessed", lambda status: local.nodes_in(status).get(witness, {}).get("figures", {}).get(
         f"peer_{replica}.same_slot", 0) > slot)
 
 

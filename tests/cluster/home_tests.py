@@ -45,16 +45,16 @@ def test_monitor_enters_a_new_cluster_only_after_a_restore(place: Place) -> None
     """Unless it was told to show any."""
     with place.cluster(1, 1, 1) as cluster, watched(place.path("first"), cluster) as (_, wait_first), \
             watched(place.path("any"), cluster, "--cluster", "any") as (_, wait_any):
-        old = admin(cluster.manager_addrs, "status")["cluster"]
+        old = cluster.wait_healthy()["cluster"]
         admin(cluster.manager_addrs, "backup", place.path("backup"))
         new = found_anew(cluster)
         wait_first(f"m.0: cluster {new}")
         wait_any(" healthy")
         given = ["--manager_addrs", cluster.manager_addrs, "--cluster", old]
         for program, word in (("madkv-monitor", "--once"), ("madkv-admin", "status")):
-            said = run(program, [*given, word])
-            require(said.status == EXIT_UNHEALTHY and f"cluster {new} answers there, not {old}" in said.stdout,
-                    said.stdout)
+            wait_until(f"told by {program}", lambda program=program, word=word:   # the manager may answer late
+                       f"cluster {new} answers there, not {old}" in run(program, [*given, word]).ended_with(
+                           EXIT_UNHEALTHY))
         admin(cluster.manager_addrs, "restore", place.path("backup"))
         wait_first(" healthy")
 
@@ -62,7 +62,7 @@ def test_monitor_enters_a_new_cluster_only_after_a_restore(place: Place) -> None
 def test_admin_stays_with_its_first_cluster(place: Place) -> None:
     """It waits for a server that never starts. Another command is told the cluster, and gives its order at once."""
     with place.cluster(1, 1, 1) as cluster, open(place.path("said"), "wb") as out:
-        old = admin(cluster.manager_addrs, "status")["cluster"]
+        old = cluster.wait_healthy()["cluster"]
         grow = cluster.command("madkv-admin", "partitions", "2", "s1.0", f"{nobody()},{nobody()}", "--without_tags")
         with running(grow, stdout=out, stderr=out):
             wait_until("ordered", lambda: figure(cluster, "m.0", "map.partitions") == 2)
@@ -82,7 +82,9 @@ def test_server_is_replaced_although_another_cluster_has_its_address(place: Plac
         ports["s0.0"][0] = cluster.topology.ports["s0.0"][0]
         with place.cluster(1, 1, 1, ports=ports, strangers=True, server_args=["--allow_admin"]):
             run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "prefer", "s0.2"]).succeeded()
-            wait_until("led by s0.2", lambda: cluster.leader("s0") == "s0.2")
+            transfer = ["--manager_addrs", cluster.manager_addrs, "transfer", "s0.2"]   # `prefer` may take 60 s
+            wait_until("led by s0.2", lambda: not run("madkv-admin", transfer).status
+                       and cluster.leader("s0") == "s0.2")
             cluster.move("s0.0", *order(cluster, cluster.manager_addrs, "s0.0"))
             cluster.wait_healthy()
 

@@ -165,9 +165,8 @@ def test_gaps_take_the_values_that_fit_them(place):
             user.fill(1 << 20)
             status = cluster.status()
             return (status["healthy"] and [notice["notice"] for notice in status["notices"]] == ["disk_fills"]
-                    and figure(cluster, "s0.0", "state.value_bytes_max"))
-        size = wait_until("warned, with a size", fill_until_warned)
-        require(20000 <= size < 1 << 20, f"the size is {size}")
+                    and 20000 <= figure(cluster, "s0.0", "state.value_bytes_max") < 1 << 20)
+        wait_until("warned, with the size of the gaps", fill_until_warned)
         user.patient.put_many({f"again/{number}": bytes(20000) for number in range(500)})
         require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
 

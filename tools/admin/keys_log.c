@@ -8,7 +8,9 @@
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
 
-enum { AGAIN_MS = 100, ORDER_TRIES = 10 };
+enum { AGAIN_MS = 100, ORDER_TRIES = 10, LOOKS = 3 };
+#define STORE_TIME                                                                                 \
+    (3 * WIRE_SECOND) /* a node follows a later order before it reports its version */
 #define SPREAD_TIME (15 * WIRE_SECOND) /* many polls, and an election of the managers */
 
 /* --- the managers ----------------------------------------------------------------------------- */
@@ -52,7 +54,10 @@ const char *keys_log_read(struct keys_log *self, int64_t timeout_ms)
 
 const char *keys_log_prepare(struct keys_log *self, const struct wire_list *in_force)
 {
-    const struct keys_nodes nodes = keys_nodes_compare(self->admin, 0, wire_list_hash(in_force));
+    struct keys_nodes nodes = {0};
+    for (int i = 0; i < LOOKS && (!nodes.are_known || nodes.silent_manager[0] != '\0'); i++)
+        nodes = keys_nodes_compare(self->admin, 0,
+                                   wire_list_hash(in_force)); /* a manager may be late */
     self->is_required = nodes.open[0] == '\0';
     self->highest = nodes.highest;
     if (!nodes.are_known || self->access.cluster == 0)
@@ -164,6 +169,9 @@ const char *keys_log_await(const struct keys_log *self, bool compares)
     do {
         nodes = keys_nodes_compare(self->admin, self->access.version, hash);
     } while ((!nodes.are_known || nodes.behind[0] != '\0') && retry_wait(&retry));
+    retry.deadline = client_clock() + STORE_TIME;
+    while (compares && nodes.other[0] != '\0' && retry_wait(&retry))
+        nodes = keys_nodes_compare(self->admin, self->access.version, hash);
     if (!nodes.are_known)
         return "the managers did not name the nodes";
     if (nodes.behind[0] != '\0')

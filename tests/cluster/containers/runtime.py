@@ -100,7 +100,10 @@ class Container:
         require(self.process.poll() is None, f"{self.spec.hostname} has ended: {self.log()}")
 
     def wait_logged(self, text):
-        wait_until(f"logged by {self.spec.hostname}: {text}", lambda: text in self.log() or self.require_runs())
+        def is_logged():
+            has_ended = self.process.poll() is not None   # it may log the text and end in between
+            return text in self.log() or has_ended and self.require_runs()
+        wait_until(f"logged by {self.spec.hostname}: {text}", is_logged)
 
     def finish(self):
         """Requires that the command ends well by itself; returns what it said."""

@@ -76,7 +76,9 @@ def test_engine_honours_a_limit_beyond_the_share_of_its_cgroup(place):
 
 def test_engine_import_stays_within_the_memory_of_its_cgroup(place):
     """A long log of few data, and a short one of many. Redis must not reach the unknown command at its end."""
-    wide = b"".join(encode(["SETRANGE", key, 4000, "x"]) for key in range(80_000)) + encode(["NO.SUCH"])
+    wide = b"".join(encode(["SETRANGE", key, 4000, "x"]) for key in range(80_000))
+    # The importer polls for the size, so slow commands give it time.
+    wide += encode(["SETRANGE", "slow", MB, "x"]) + encode(["BITCOUNT", "slow"]) * 100_000 + encode(["NO.SUCH"])
     with service_flags() as store, small_folder(place, "64m") as folder, \
             Engine(place, store, "--engine_dir", folder) as engine:
         command = confine(engine.add(), 32 * MB).command
