@@ -154,7 +154,6 @@ static wire_time advance(struct renewer *self, struct renewed *one, wire_time no
     if (lease_advance(lease, now, &self->body, &call)) {
         one->call = client_net_submit(self->net, client_clock(), &call);
         assert(one->call != 0);
-        one->partition = client_core_partition(client_net_core(self->net), call.key);
     }
     one->cannot_watch &= one->told_renewed == lease->renewed;
     keep_watch(self, one, now);
@@ -172,6 +171,11 @@ static void remove_lease(struct renewer *self, struct renewed *one)
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
+static int partition_of(const struct renewer *self, const struct renewed *one)
+{
+    return client_core_partition(client_net_core(self->net), queue_span(&one->lease->key));
+}
+
 static void take_answer(struct renewer *self, struct renewed *one, const struct client_done *done)
 {
     struct renewed *other;
@@ -180,7 +184,8 @@ static void take_answer(struct renewer *self, struct renewed *one, const struct 
         return;
     TAILQ_FOREACH(other, &self->leases, link)
     {
-        other->lease->passed += other->call < one->call && other->partition == one->partition;
+        other->lease->passed += other->lease->flight != LEASE_IDLE && other->call < one->call &&
+                                partition_of(self, other) == partition_of(self, one);
         other->due = wire_time_min(other->due, lease_gives_way_at(other->lease));
     }
 }

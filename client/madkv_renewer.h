@@ -31,7 +31,6 @@ struct renewed {
 
     wire_time due;          /* when it has to advance */
     uint64_t call;          /* its last one */
-    int partition;          /* where that went */
     uint64_t watch;         /* of lease->watched; 0: none */
     bool is_there;          /* the watched key is there, by the events so far */
     bool cannot_watch;      /* a watch has failed since the last renewal */

@@ -16,7 +16,7 @@ from ._results import Action, Checked
 from ._service import Service
 from ._session import Request, Settings, tell
 from ._transaction import AsyncTransaction, Attempt, require_transaction, transact
-from ._watch import AsyncHolders, AsyncWatch
+from ._watch import AsyncWatch, Holders
 
 
 def _require_plain(on_lost: object) -> None:
@@ -135,8 +135,13 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
         _require_plain(on_lost)
         return AsyncLease(self._transport, ttl, on_lost)
 
-    def holders(self, name: bytes | str) -> AsyncIterator[str | None]:
-        return AsyncHolders(self.watch(name))
+    async def holders(self, name: bytes | str) -> AsyncIterator[str | None]:
+        """As any generator, it ends if a wait for its next item is cancelled; use `asyncio.wait` for a timeout."""
+        async with self.watch(name) as watch:
+            holders = Holders()
+            async for event in watch:
+                for holder in holders.take(event):
+                    yield holder
 
     def watch(self, key: bytes | str | None = None, *, prefix: bytes | str = b"", place: str | None = None,
               keys_only: bool = False, from_now: bool = False) -> AsyncWatch:

@@ -1,10 +1,12 @@
 """Locks."""
 
 import contextlib
+import functools
+import inspect
 import math
 import types
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from ._arguments import SECONDS_MAX, Seconds, to_bytes, to_key, to_seconds
 from ._check import Check, Fence
@@ -15,16 +17,28 @@ from ._renewer import Holding, LeasedKey, Value
 from ._results import Error, Invalid, LockLost, Outcome
 from ._transport import Transport, finish
 
+_F = TypeVar("_F", bound=Callable[..., Any])
 _HOLDER_BYTES_MAX = 255
 
 
-def _wait_of(blocking: bool | Seconds | None, timeout: Seconds | None) -> Seconds | None:
-    """Reads the arguments of `acquire` as `threading` does, but a number in the first place is the timeout."""
-    if blocking is True:
+def _takes_blocking_first(acquire: _F) -> _F:
+    """Lets a bool in the first place stand for `blocking`, as in `threading`. A number there is the timeout."""
+    def call(lock: object, *given: object, **named: object) -> Any:
+        if given and isinstance(given[0], bool):
+            return acquire(lock, *given[1:], blocking=given[0], **named)
+        return acquire(lock, *given, **named)
+
+    async def call_async(lock: object, *given: object, **named: object) -> Any:
+        return await call(lock, *given, **named)
+    return cast(_F, functools.wraps(acquire)(call_async if inspect.iscoroutinefunction(acquire) else call))
+
+
+def _wait_of(blocking: bool, timeout: Seconds | None) -> Seconds | None:
+    if blocking:
         return math.inf if timeout == -1 else timeout
     if timeout not in (None, -1):
-        raise Invalid(f"given {blocking!r} and a timeout, expected a timeout only with blocking=True", Outcome.INVALID)
-    return 0 if blocking is False else blocking
+        raise Invalid("given blocking=False and a timeout, expected a timeout only with blocking=True", Outcome.INVALID)
+    return 0
 
 
 class _LockState(Holder, Fence):
@@ -121,10 +135,11 @@ class Lock(_LockState):
     It is not reentrant, and waiters get it in the order in which they came. After a fork it stays the parent's.
     """
 
-    def acquire(self, blocking: bool | Seconds | None = True, timeout: Seconds | None = None) -> bool:
+    @_takes_blocking_first
+    def acquire(self, timeout: Seconds | None = None, *, blocking: bool = True) -> bool:
         """Waits for its turn. False: others kept the lock for `timeout`, by default that of `lock`.
 
-        As in `threading`, `blocking=False` tries once, and `timeout=-1` waits for ever. `acquire(5)` waits 5 seconds.
+        As in `threading`, `acquire(False)` and `blocking=False` try once, and `timeout=-1` waits for ever.
         """
         holding = self._prepare(_wait_of(blocking, timeout))
         try:
@@ -160,7 +175,8 @@ class Lock(_LockState):
 class AsyncLock(_LockState):
     """A Lock for `async with`. `AsyncClient.lock` makes it. A blocked event loop does not lose it."""
 
-    async def acquire(self, blocking: bool | Seconds | None = True, timeout: Seconds | None = None) -> bool:
+    @_takes_blocking_first
+    async def acquire(self, timeout: Seconds | None = None, *, blocking: bool = True) -> bool:
         """As `Lock.acquire`."""
         holding = self._prepare(_wait_of(blocking, timeout))
         try:

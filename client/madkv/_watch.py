@@ -180,21 +180,3 @@ class Holders:
             return []
         self._told = [self._value]
         return [None if self._value is None else holder_in(self._value)]
-
-
-class AsyncHolders:
-    """What `AsyncClient.holders` returns. A generator would end if a wait for its next item was cancelled."""
-
-    def __init__(self, watch: AsyncWatch) -> None:
-        self._watch, self._holders = watch, Holders()
-
-    def __aiter__(self) -> "AsyncHolders":
-        return self
-
-    async def __anext__(self) -> str | None:
-        while not (changes := self._holders.take(await anext(self._watch))):
-            pass
-        return changes[0]
-
-    async def aclose(self) -> None:
-        self._watch.close()

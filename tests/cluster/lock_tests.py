@@ -167,8 +167,6 @@ def test_lease_keeps_its_keys_until_it_ends_or_loses_them(_place):
             async with madkv.AsyncClient(server_addrs=sys.argv[1]) as store:
                 holders = store.holders("boss")
                 assert await anext(holders) is None
-                with raises(asyncio.TimeoutError):
-                    await asyncio.wait_for(anext(holders), 0.01)
                 async with store.lease() as lease, store.lock("boss", holder="Zoë 1"):
                     await lease.put("w/1", "a")
                     assert await anext(holders) == "Zoë 1" == next(kv.holders("boss")) and kv.get("w/1") == b"a"
@@ -234,6 +232,12 @@ def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
                     release.send(None)
                     release.close()
             asyncio.run(main())
+            def holding():
+                with kv.lock("exit", ttl=1000), kv.lease(ttl=1000) as lease:
+                    yield lease.put("worker", "v")
+            next(unfinished := holding())
+            """, flags[1])
+        holds("""
             async def abandoned():
                 async with madkv.AsyncClient(server_addrs=sys.argv[1]).lock("abandoned", ttl=4):
                     asyncio.get_running_loop().stop()
@@ -243,12 +247,8 @@ def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
             loop.run_forever()
             with contextlib.suppress(RuntimeError):  # it cannot wait for the release
                 work.close()
-            while kv.get("abandoned"):
+            while madkv.Client(server_addrs=sys.argv[1]).get("abandoned"):
                 let_pass(0.1)
-            def holding():
-                with kv.lock("exit", ttl=1000), kv.lease(ttl=1000) as lease:
-                    yield lease.put("worker", "v")
-            next(unfinished := holding())
             """, flags[1])
         wait_until("rid of the keys", lambda: client(flags, "scan").succeeded() == "")
 
@@ -319,6 +319,8 @@ def test_claims_and_the_arguments_of_acquire(_place):
         assert (first := kv.lock("door", ttl=1000)).acquire(blocking=False)
         second = kv.lock("door", ttl=1000)
         assert not second.acquire(False) and not second.acquire(blocking=False)
+        assert not second.acquire(True, 0) and not second.acquire(True, timeout=0) and not second.acquire(0)
+        assert not asyncio.run(madkv.AsyncClient(server_addrs=sys.argv[1]).lock("door").acquire(False))
         with raises(ValueError, "blocking=True"):
             second.acquire(False, 1)
         threading.Thread(target=lambda: (let_pass(1.5), first.release())).start()
