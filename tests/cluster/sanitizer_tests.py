@@ -11,6 +11,7 @@ import chain_tests
 import failover_tests
 import hostile_tests
 import load_tests
+import lock_tests
 import outage_tests
 import quiet_tests
 import sockets_tests
@@ -19,7 +20,7 @@ from harness import need_build
 WITHOUT_A_FAULT = load_tests.test_history_is_linearizable_at_rf_3  # the same load as the next two
 BOUNDS_A_TIME = quiet_tests.test_sigterm_ends_every_program_under_load
 TSAN = [WITHOUT_A_FAULT, failover_tests.test_leader_killed_under_load_is_replaced_and_catches_up,
-        chain_tests.test_chain_whose_head_is_killed_goes_on]
+        chain_tests.test_chain_whose_head_is_killed_goes_on, lock_tests.test_command_gets_each_signal_once]
 ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered_write,
         hostile_tests.test_malformed_messages_on_every_port_are_counted,
         BOUNDS_A_TIME, sockets_tests.test_builtin_sockets_withstand_bad_input]
