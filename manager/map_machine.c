@@ -658,6 +658,12 @@ const struct wire_access *map_machine_access(struct smr_machine machine)
     return &((const struct map_machine *)machine.self)->access;
 }
 
+bool map_machine_is_restoring(struct smr_machine machine)
+{
+    assert(machine.ops->apply == map_apply);
+    return ((const struct map_machine *)machine.self)->restore.backup != 0;
+}
+
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition)
 {
     const struct map_machine *self = machine.self;

@@ -72,6 +72,8 @@ const struct wire_map *map_machine_map(struct smr_machine machine);
 const struct shape *map_machine_shape(struct smr_machine machine);
 /* Likewise its access list. */
 const struct wire_access *map_machine_access(struct smr_machine machine);
+/* Returns true while a restore holds the managers' lock. For the simulator. */
+bool map_machine_is_restoring(struct smr_machine machine);
 /* The chain of a partition as the machine has it now; NULL: none. For the simulator. */
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition);
 

@@ -244,6 +244,8 @@ void sim_cluster_follow(struct sim *sim, const struct sim_node *manager)
     if (state->all.map.cluster == 0)
         return;
     read_shape(sim, state);
+    if (sim->admin.restore != NULL && map_machine_is_restoring(manager->machine))
+        sim_restore_note_lock(sim);
     sim_access_follow(sim, manager);
     if (state->all.managers.version != 0) {
         const struct wire_plan plan = wire_managers_plan(&state->all.managers);

@@ -96,6 +96,8 @@ void sim_machine_choose(struct sim *sim, struct wire_seat *seat, uint64_t *taken
 struct sim_restore *sim_restore_new(struct sim *sim);
 /* The client sends the restore's next call, unless one is under way. */
 void sim_restore_go_on(struct sim *sim, const struct sim_client *client, struct client_out *out);
+/* sim->shape now shows a state in which the restore holds the managers' lock. */
+void sim_restore_note_lock(struct sim *sim);
 /* That call has ended. */
 void sim_restore_hear(struct sim *sim, const struct client_done *done);
 

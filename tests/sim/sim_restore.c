@@ -18,6 +18,7 @@ struct sim_restore {
     int count;                  /* the backup has the first so many shared keys ... */
     uint32_t values[PAIRS_MAX]; /* ... with these values */
     size_t records[PAIRS_MAX];  /* in the history */
+    bool shape_is_fixed;        /* sim->shape has reached the lock; it lags amid a batch */
     uint32_t partitions;        /* when the managers gave their lock; 0: they have not */
     uint32_t filled;            /* partitions that have their pairs */
     uint64_t caller;            /* the client's life plus one while a call is under way, else 0 */
@@ -100,6 +101,11 @@ static void end(struct sim *sim)
     sim->admin.restore = NULL;
 }
 
+void sim_restore_note_lock(struct sim *sim)
+{
+    sim->admin.restore->shape_is_fixed = true;
+}
+
 void sim_restore_hear(struct sim *sim, const struct client_done *done)
 {
     struct sim_restore *self = sim->admin.restore;
@@ -119,7 +125,7 @@ void sim_restore_hear(struct sim *sim, const struct client_done *done)
                answer.verdict == WIRE_RESTORE_OK) {
         if (self->partitions != 0)
             end(sim);
-        else
+        else if (self->shape_is_fixed)
             self->partitions = sim->shape.wished_partitions;
     }
 }
