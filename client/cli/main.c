@@ -343,10 +343,12 @@ static int run_calls(const struct madkv_options *options, int count, char **word
     struct program self = {.options = options};
     const char *problem;
     int status;
+    of_call.options = options;
+    if (count > 0 && (strcasecmp(words[0], "lock") == 0 || strcasecmp(words[0], "lease") == 0))
+        return once_hold(count, words, &of_call);
     if (madkv_open(options, &self.kv, &problem) != MADKV_OK)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
     if (count > 0) {
-        of_call.options = options;
         status = once_run(self.kv, count, words, &of_call);
     } else {
         self.form = of_call.form == SHOW_ESCAPED ? SHOW_ESCAPED : isatty(STDOUT_FILENO) ? SHOW_SAFE : SHOW_PLAIN;

@@ -146,9 +146,9 @@ static int transact(struct madkv *kv, int count, char **words, const struct once
     return txn_run(kv, flags->form);
 }
 
-/* `lock` and `lease`. */
-static int hold(int count, char **words, const struct once_flags *flags, bool is_lock)
+int once_hold(int count, char **words, const struct once_flags *flags)
 {
+    const bool is_lock = strcasecmp(words[0], "lock") == 0;
     const int before_command = is_lock ? 2 : 3;
     const char *key = is_lock ? "name" : "key";
     if (count <= before_command)
@@ -200,9 +200,6 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
         return delete_prefix(kv, count, words, flags);
     if (strcasecmp(words[0], "txn") == 0)
         return transact(kv, count, words, flags);
-    bool is_lock = strcasecmp(words[0], "lock") == 0;
-    if (is_lock || strcasecmp(words[0], "lease") == 0)
-        return hold(count, words, flags, is_lock);
     if (strcasecmp(words[0], "holders") == 0)
         return holders(kv, count, words, flags);
     struct line line = parse(count, words, &first);

@@ -60,5 +60,7 @@ struct once_flags {
  * stdout. Returns the exit status.
  * Words that are no call: one line on stderr and status 2. */
 int once_run(struct madkv *kv, int count, char **words, const struct once_flags *flags);
+/* Does the same for `lock` and `lease`. They fork, so the caller has no handle open. */
+int once_hold(int count, char **words, const struct once_flags *flags);
 
 #endif

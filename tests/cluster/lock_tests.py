@@ -292,7 +292,8 @@ def test_command_gets_each_signal_once(_place):
             send(pid, number)
             lock.expect(str(int(number)))
         lock.process.terminate()
-        require(not lock.until(None) and lock.process.wait(END_TIMEOUT_S) == EXIT_OK, "a signal came twice")
+        rest, status = lock.until(None), lock.process.wait(END_TIMEOUT_S)
+        require(not rest and status == EXIT_OK, f"status {status}, after the further lines {rest}")
 
 
 def test_claims_and_the_arguments_of_acquire(_place):
