@@ -251,14 +251,21 @@ def call_many(cache, calls):
 
 
 def fill_with_keys_that_expire(cache, value):
-    """Until one is refused for want of room; returns how many there are."""
-    for first in range(0, 100000, 50):
+    """Until one is refused for want of room; returns how many there are. If a compaction makes room just as calls time
+    out, they no longer blame the disk, and the filling goes on."""
+    first, repeats = 0, 0
+    while first < 100000:
         answers = call_many(cache, [("SET", f"cache:{first + i}", value, "EX", 600) for i in range(50)])
         refused = [answer for answer in answers if answer != "OK"]
-        if refused:
-            require(all(isinstance(answer, Said) and "no room on the disk" in str(answer) for answer in refused),
-                    f"writes without room were answered {refused}")
+        others = [answer for answer in refused if not (isinstance(answer, Said) and "no room on the disk" in str(answer))]
+        if not refused:
+            first += 50
+        elif not others:
             return first
+        else:
+            repeats += 1
+            require(repeats <= 2 and all("timeout" in str(answer) for answer in others),
+                    f"writes without room were answered {others}")
     raise AssertionError("the disks never filled up")
 
 
