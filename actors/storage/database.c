@@ -68,7 +68,7 @@ bool database_is_damage(int code)
 
 /* --- making and replacing the file ------------------------------------------------------------ */
 
-int database_take_place(const char *directory)
+static int replace_file(const char *directory)
 {
     char making[PATH_MAX], made[PATH_MAX], path[PATH_MAX];
     if (!path_of(directory, MAKING, making) || !path_of(directory, MAKING "/data.mdb", made) ||
@@ -88,6 +88,26 @@ int database_take_place(const char *directory)
     if (path_of(directory, "lock.mdb", path) && unlink(path) != 0 && errno != ENOENT)
         return errno;
     return disk_sync_directory(directory);
+}
+
+/* LMDB maps the lock file, so a page of it without space on the disk is a SIGBUS. The next one gets
+ * its space first, if the file system can do that, and stays empty. */
+int database_take_place(const char *directory)
+{
+    enum { LOCK_BYTES = 8192 }; /* enough for the default number of readers */
+    char unnamed[32], path[PATH_MAX];
+    int lock = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, FILE_MODE);
+    if (lock < 0)
+        return replace_file(directory);
+    int code = fallocate(lock, FALLOC_FL_KEEP_SIZE, 0, LOCK_BYTES) == 0 ? 0 : errno;
+    if (code != ENOSPC && code != EDQUOT)
+        code = replace_file(directory);
+    snprintf(unnamed, sizeof unnamed, "/proc/self/fd/%d", lock);
+    if (code == 0 && path_of(directory, "lock.mdb", path) &&
+        linkat(AT_FDCWD, unnamed, AT_FDCWD, path, AT_SYMLINK_FOLLOW) != 0)
+        wire_say("cannot reserve space for '%s': %s", path, strerror(errno));
+    close(lock);
+    return code;
 }
 
 bool database_is_making(const char *directory)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "actors/storage/compaction.h"
+#include "actors/storage/database.h"
 #include "actors/os/crash.h"
 #include "actors/os/disk.h"
 #include "tests/unit/actors/base_stand.h"
@@ -499,4 +500,26 @@ static void commit_on_a_full_disk(void *context)
 TEST_LOOP(test_log_commits_on_a_disk_without_a_free_byte, 0, 2)
 {
     small_disk_run(commit_on_a_full_disk, &_i);
+}
+
+static void fill_disk_amid_replacement(void *context)
+{
+    (void)context;
+    MDB_env *env;
+    char problem[DATABASE_PROBLEM_BYTES];
+    small_disk_mount(base_directory, 4 * MB);
+    ck_assert_int_eq(database_open_making(base_directory, MB, &env), 0);
+    mdb_env_close(env);
+    ck_assert_int_eq(database_take_place(base_directory), 0);
+    state_leave_free(0);
+    ck_assert_int_eq(mdb_env_create(&env), 0);
+    ck_assert_int_eq(database_reopen(env, base_directory, MDB_NOTLS, problem, sizeof problem),
+                     WIRE_OK);
+    mdb_env_close(env);
+}
+
+/* It needs a new lock file, which LMDB maps. */
+TEST(test_new_file_opens_after_another_program_has_filled_the_disk)
+{
+    small_disk_run(fill_disk_amid_replacement, NULL);
 }
