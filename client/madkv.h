@@ -166,13 +166,17 @@ struct madkv_range {
  *     } while (madkv_more(kv));
  */
 enum madkv_outcome madkv_scan_with(struct madkv *kv, const struct madkv_range *range);
+/* The same from the highest key down. `after` then leaves out its key and all higher ones. */
+enum madkv_outcome madkv_scan_reverse(struct madkv *kv, const struct madkv_range *range);
+/* Counts the keys that a scan finds, up to its limit. No value is sent. */
+enum madkv_outcome madkv_count(struct madkv *kv, const struct madkv_range *range, uint64_t *count);
 /* Whether the last scan ended early, for its limit or its page, with pairs left behind its last one. */
 bool madkv_more(const struct madkv *kv);
 
 /* --- one-shot transactions ---------------------------------------------------------------------
  *
  * madkv_check does all of its effects at once if all of its guards hold, and else none. That is compare-and-set,
- * a counter, a lock, a queue: see the examples. Up to MADKV_CHECK_MAX guards and as many effects, whose
+ * a counter, a lock, a queue: see the examples. Up to MADKV_TRANSACTION_MAX guards and as many effects, whose
  * keys may be in any partitions. An effect finds what was there before the command, and a key is
  * changed at most once.
  *
@@ -187,13 +191,15 @@ bool madkv_more(const struct madkv *kv);
  *     if (madkv_check(kv, &same, 1, &put, 1, &checked) == MADKV_OK && checked.end != MADKV_HELD)
  *         puts("somebody else changed it");
  */
-#define MADKV_CHECK_MAX 64
+#define MADKV_TRANSACTION_MAX 1024
+#define MADKV_CHECK_MAX 64 /* the limit of servers up to commit 744dade */
 
 enum madkv_guard_kind {
     MADKV_ABSENT,      /* there is no such key */
     MADKV_PRESENT,     /* there is */
     MADKV_HAS_VERSION, /* there is, and it has this version */
     MADKV_HAS_VALUE,   /* there is, and it has this value */
+    MADKV_SAME_RANGE,  /* a range has not changed; madkv_range_guard makes this guard */
 };
 
 struct madkv_guard {
@@ -211,6 +217,7 @@ enum madkv_effect_kind {
     MADKV_DO_DELETE, /* remove the key */
     MADKV_DO_ADD,    /* add to the whole number that the value is, in decimal; no key counts as 0 */
     MADKV_DO_LIVE,   /* set the TTL of a key that is there, and leave its value */
+    MADKV_DO_SCAN,   /* answer a page of a range; madkv_range_effect makes this effect */
 };
 
 /* A pair's TTL. The service counts it down, never too fast, and pauses while the partition has no
@@ -233,7 +240,7 @@ enum madkv_end {
     MADKV_NOT_HELD,     /* guard `which` did not hold; nothing has changed, nor below */
     MADKV_NO_NUMBER,    /* effect `which` adds to what is no whole number of 64 bits */
     MADKV_OUT_OF_RANGE, /* the sum of effect `which` is none */
-    MADKV_TOO_LARGE,    /* the values that are to be answered are too large together */
+    MADKV_TOO_LARGE,    /* the values that are to be answered, or to get a TTL, are too large together */
 };
 
 struct madkv_checked {
@@ -261,6 +268,34 @@ bool madkv_next_item(struct madkv *kv, struct madkv_item *item);
 /* madkv_get, with all that is known of the pair. Unlike madkv_check it does not begin the use of versions, which are
  * 0 until then, and works with every version of the service. */
 enum madkv_outcome madkv_get_item(struct madkv *kv, const void *key, size_t key_size, struct madkv_item *item);
+
+/* --- ranges in transactions --------------------------------------------------------------------
+ *
+ * A check that writes nothing may read ranges, at the same moment as its keys. The item of such an effect has a page of
+ * up to 2 MiB as its value. A guard that is made from the page holds while the range has the same keys, and none of them
+ * was written. A check has at most 256 ranges, and its guards cover at most 20,000 keys and 64 MiB.
+ * client/examples/enrol.c shows all steps. */
+
+/* Holds the bytes of one effect or guard, which is good for as long as its room is unchanged. */
+struct madkv_range_room {
+    unsigned char bytes[1280];
+};
+
+struct madkv_page {
+    struct madkv_bytes rest; /* the pairs that were not taken yet */
+    bool ends_early;         /* once madkv_page_next has returned false: the range may have more pairs */
+};
+
+/* If a key of the range is too long, madkv_check refuses the effect. `one_page` is ignored. */
+struct madkv_effect madkv_range_effect(const struct madkv_range *range, bool reverse, struct madkv_range_room *room);
+/* page: the value of that effect's item, or a copy of it. Keys and values point into it. */
+struct madkv_page madkv_page_open(struct madkv_bytes page);
+/* Takes the next pair. Returns false at the end, and then leaves *key and *value as they are. */
+bool madkv_page_next(struct madkv_page *page, struct madkv_bytes *key, struct madkv_bytes *value);
+/* Guards the whole range, or up to the page's last key if that ends early. If `last` is one of these keys, the guard ends
+ * there; else pass NULL and 0. If the bytes are no page, madkv_check refuses the guard. */
+struct madkv_guard madkv_range_guard(struct madkv_bytes page, const void *last, size_t last_size,
+                                     struct madkv_range_room *room);
 
 /* --- locks ------------------------------------------------------------------------------------
  *
@@ -448,6 +483,7 @@ enum madkv_outcome madkv_start_check(struct madkv *kv, const struct madkv_guard 
                                      const struct madkv_effect *effects, size_t effect_count, uint64_t *call);
 /* The same with a scan of a range: madkv_more says whether it ended early. */
 enum madkv_outcome madkv_start_scan(struct madkv *kv, const struct madkv_range *range, uint64_t *call);
+enum madkv_outcome madkv_start_scan_reverse(struct madkv *kv, const struct madkv_range *range, uint64_t *call);
 /* MADKV_OK: a call has ended, *result says how, and it is no longer in flight. Waits at most
  * timeout_ms; 0: only sends what was begun and looks, -1: for ever. MADKV_LATE, MADKV_IDLE or
  * MADKV_HUNG_UP: *result is untouched. */

@@ -28,6 +28,7 @@ struct madkv {
     bool more;                 /* the last scan ended early, with pairs left */
     struct wire_reader items;  /* items of the last check not taken yet */
     struct wire_writer body;   /* scratch: of a check */
+    struct wire_check *check;  /* likewise, as the program's stack may be small; NULL at first */
     enum client_reason reason; /* why the last call did not end well */
     char problem[HANDLE_PROBLEM_BYTES]; /* likewise, in words */
     size_t in_flight;          /* calls begun by madkv_start and not handed out by madkv_wait */
@@ -84,6 +85,11 @@ void leases_hear(struct madkv *kv);
 bool leases_have_news(const struct madkv *kv);
 /* Returns the number of a lease that has changed since it was last returned; there must be one. */
 uint64_t leases_next_news(struct madkv *kv);
+
+/* --- madkv_range.c --- */
+/* Returns NULL, or what is wrong. last: room for the highest key. */
+const char *handle_call_of_range(const struct madkv_range *range, bool reverse,
+                                 uint8_t last[WIRE_KEY_BYTES_MAX], struct client_call *call);
 
 /* --- madkv.c --- */
 enum handle_event {

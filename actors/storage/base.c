@@ -202,6 +202,7 @@ static const struct smr_base_ops base_ops = {
     .weigh = base_weigh,
     .scan = base_scan,
     .scan_except = base_scan_except,
+    .scan_reverse = base_scan_reverse,
     .image = base_image,
     .announce = base_announce,
     .begin = base_begin,

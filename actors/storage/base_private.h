@@ -130,6 +130,8 @@ struct buf *base_get(void *base, struct span key);
 size_t base_weigh(void *base, struct span key, uint64_t *hash);
 struct buf *base_image(void *base);
 void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context);
+void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
+                       smr_base_visit *visit, void *context);
 void base_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
                       smr_base_visit *visit, void *context);
 void *base_view_open(void *base);

@@ -83,6 +83,7 @@ struct start {
     bool after;              /* without it */
     bool looks_up;           /* check that LMDB's index leads to each key */
     smr_base_skip *skip;     /* as of scan_except, or NULL */
+    bool reverse;            /* the keys descend */
 };
 
 /* Searches for a key that a cursor has found. A cursor walks from record to record, and so does not
@@ -121,7 +122,8 @@ static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_
                  void *context)
 {
     struct runs_cursor cursor;
-    int code = runs_cursor_open(&cursor, start.runs, txn, start.from, start.after);
+    int code = (start.reverse ? runs_cursor_open_reverse : runs_cursor_open)(
+        &cursor, start.runs, txn, start.from, start.after);
     const struct runs_source *at = &cursor.heap[0];
     while (code == 0 && (is_skipped(self, &start, at, context) ||
                          visit(context, at->key, open_visited(self, txn, &start, at))))
@@ -136,15 +138,26 @@ void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, 
     base_scan_except(base, from, after, NULL, visit, context);
 }
 
+static void scan_newest(struct base *self, struct start start, smr_base_visit *visit, void *context)
+{
+    MDB_txn *txn = begin_reading(self);
+    start.runs = runs_to_read(self, txn);
+    atomic_fetch_add_explicit(&self->run_seeks, runs_count(start.runs), memory_order_relaxed);
+    scan(self, txn, start, visit, context);
+    end_reading(self);
+}
+
 void base_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
                       smr_base_visit *visit, void *context)
 {
-    struct base *self = base;
-    MDB_txn *txn = begin_reading(self);
-    const struct runs *runs = runs_to_read(self, txn);
-    atomic_fetch_add_explicit(&self->run_seeks, runs_count(runs), memory_order_relaxed);
-    scan(self, txn, (struct start){runs, from, after, false, skip}, visit, context);
-    end_reading(self);
+    scan_newest(base, (struct start){.from = from, .after = after, .skip = skip}, visit, context);
+}
+
+void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
+                       smr_base_visit *visit, void *context)
+{
+    scan_newest(base, (struct start){.from = from, .after = after, .skip = skip, .reverse = true},
+                visit, context);
 }
 
 /* --- views: any thread ------------------------------------------------------------------------ */
@@ -206,7 +219,7 @@ uint64_t base_view_bytes(void *self)
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context)
 {
     const struct view *view = self;
-    scan(view->base, view->txn, (struct start){&view->runs, from, after, true, NULL}, visit,
+    scan(view->base, view->txn, (struct start){&view->runs, from, after, true, NULL, false}, visit,
          context);
 }
 

@@ -150,10 +150,9 @@ struct call_answer call_make(struct madkv *kv, const struct madkv_options *optio
     return answer;
 }
 
-struct call_answer call_scan(struct madkv *kv, const struct line_call *call, call_visit *visit,
-                             void *context)
+struct madkv_range call_range(const struct line_call *call)
 {
-    struct madkv_range range = {.from = call->key.data,
+    return (struct madkv_range){.from = call->key.data,
                                 .from_size = call->key.size,
                                 .to = call->value.data,
                                 .to_size = call->value.size,
@@ -162,9 +161,16 @@ struct call_answer call_scan(struct madkv *kv, const struct line_call *call, cal
                                 .limit = call->limit,
                                 .keys_only = call->keys_only,
                                 .one_page = true};
+}
+
+struct call_answer call_scan(struct madkv *kv, const struct line_call *call, call_visit *visit,
+                             void *context)
+{
+    struct madkv_range range = call_range(call);
     struct madkv_bytes key, value;
     do {
-        enum madkv_outcome outcome = madkv_scan_with(kv, &range);
+        enum madkv_outcome outcome =
+            (call->reverse ? madkv_scan_reverse : madkv_scan_with)(kv, &range);
         if (outcome != MADKV_OK)
             return (struct call_answer){.outcome = outcome, .problem = madkv_problem(kv)};
         while (madkv_next(kv, &key, &value)) {

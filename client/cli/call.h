@@ -53,5 +53,7 @@ const char *call_end_text(enum madkv_end end);
 /* Returns the word that answers a call other than SCAN, such as "found"; "null" for a call that
  * answers with a value. */
 const char *call_answer_word(const struct line_call *call, const struct call_answer *answer);
+/* Returns the range of a scan, to be read page by page. */
+struct madkv_range call_range(const struct line_call *call);
 
 #endif

@@ -291,6 +291,8 @@ static bool take_flags(struct span *words, size_t *count, struct line_call *scan
         bool has_next = i + 1 < *count;
         if (span_equal(words[i], span_text("--keys"))) {
             scan->keys_only = true;
+        } else if (span_equal(words[i], span_text("--reverse")) && scan->verb == VERB_SCAN) {
+            scan->reverse = true;
         } else if (span_equal(words[i], span_text("--prefix")) && has_next) {
             scan->prefix = words[++i];
         } else if (span_equal(words[i], span_text("--limit")) && has_next &&
@@ -311,7 +313,7 @@ static struct line scan_of_words(struct span *words, size_t count)
 {
     struct line_call scan = {.verb = VERB_SCAN};
     if (!take_flags(words, &count, &scan))
-        return error("SCAN takes two keys or none, --prefix P, --limit N and --keys");
+        return error("SCAN takes two keys or none, --prefix P, --limit N, --keys and --reverse");
     if (count > 1) {
         struct line range = line_of_words(words, count);
         if (range.kind == LINE_ERROR)

@@ -15,7 +15,7 @@
 #define LINE_BYTES_MAX (WIRE_CHECK_BYTES_MAX + 16)
 
 /* One more than any call has, to know that there are too many. */
-enum { LINE_WORDS_MAX = 9 };
+enum { LINE_WORDS_MAX = 10 };
 /* What line_parse_ttl takes, for messages. */
 #define LINE_TTL_RANGE "seconds from 0 (no expiry) to 100 years"
 
@@ -42,6 +42,7 @@ struct line_call {
     struct span prefix;  /* of SCAN: only keys that begin so; of DELETE, in place of a key: all of them */
     uint64_t limit;      /* of SCAN: at most so many; 0: any number */
     bool keys_only;      /* of SCAN: without the values */
+    bool reverse;        /* of SCAN: from the highest key down */
     uint64_t life_ms;    /* of PUT, CREATE and CAS: the TTL; 0: no expiry */
 };
 

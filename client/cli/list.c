@@ -1,7 +1,10 @@
 #include "client/cli/list.h"
 
+#include <inttypes.h>
+
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
+#include "wire/cli/words.h"
 
 enum {
     OUTPUT_BYTES = 64 * 1024, /* gathered before they are written */
@@ -82,4 +85,27 @@ int list_run(struct madkv *kv, const struct line_call *call, enum show_form form
     wire_writer_free(&self.out);
     return answer.outcome == MADKV_OK && !self.is_bare && !self.is_closed ? WIRE_EXIT_OK
                                                                           : WIRE_EXIT_FAILED;
+}
+
+int list_count(struct madkv *kv, const struct line_call *call, enum show_form form)
+{
+    const struct madkv_range range = call_range(call);
+    struct wire_writer out = {0};
+    struct json json = {.out = &out};
+    struct call_answer answer = {.problem = madkv_problem(kv)};
+    answer.outcome = madkv_count(kv, &range, &answer.count);
+    if (answer.outcome != MADKV_OK)
+        wire_say("%s", answer.problem);
+    if (form == SHOW_JSON) {
+        json_open(&json, '{');
+        json_text_member(&json, "call", "COUNT");
+        if (answer.outcome == MADKV_OK)
+            json_number_member(&json, "count", answer.count);
+        show_json_scan_end(&json, &answer);
+    } else if (answer.outcome == MADKV_OK) {
+        wire_write_format(&out, "%" PRIu64 "\n", answer.count);
+    }
+    bool is_printed = wire_print(wire_writer_span(&out));
+    wire_writer_free(&out);
+    return answer.outcome == MADKV_OK && is_printed ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }

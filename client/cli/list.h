@@ -9,5 +9,7 @@
 /* Makes the scan and prints its pairs to stdout while they come, so that it never holds all of
  * them. Returns the exit status; what goes wrong is a line on stderr. */
 int list_run(struct madkv *kv, const struct line_call *call, enum show_form form);
+/* Likewise, but prints only the number of its keys. */
+int list_count(struct madkv *kv, const struct line_call *call, enum show_form form);
 
 #endif

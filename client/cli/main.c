@@ -210,7 +210,7 @@ static const struct wire_flag FLAGS[] = {
      .given = &form_given},
     {.name = "prefix",
      .argument = "P",
-     .help = "scan, watch, dump, delete: only keys that begin so",
+     .help = "scan, count, watch, dump, delete: only keys that begin so",
      .text = &of_call.prefix},
     {.name = "limit",
      .argument = "N",
@@ -218,6 +218,7 @@ static const struct wire_flag FLAGS[] = {
      .number = &of_call.limit,
      .max = INT64_MAX},
     {.name = "keys", .help = "scan, watch: only the keys", .on = &of_call.keys_only},
+    {.name = "reverse", .help = "scan: from the highest key down", .on = &of_call.reverse},
     {.name = "place",
      .argument = "FILE",
      .help = "watch: keep the resume token there, and go on where the last run ended",
@@ -256,8 +257,8 @@ static const struct wire_program PROGRAM = {
         "call; or is a shell.",
     .rest = "[CALL]",
     .more = "calls on stdin: PUT k v, SWAP k v, GET k, DELETE k, SCAN from to, CAS k old new, CREATE k v,\n"
-            "  INCR k n, STOP\n" ONCE_HELP DETAILS_HELP TXN_HELP FORM_HELP SHELL_HELP
-            "exit status:\n"
+            "  INCR k n, STOP\n" ONCE_HELP DETAILS_HELP TXN_HELP FORM_HELP SHELL_HELP,
+    .ending = "exit status:\n"
             "  0  STOP or end of input, every line got its answer; the one call was made\n"
             "  1  some line got ERROR, the one call was not made, stdin cannot be read, or the\n"
             "     reader of the answers is gone\n"
@@ -277,9 +278,10 @@ static void check_call_flags(const char *word)
         const char *flag;     /* its name */
         const char *calls[6]; /* that it is of, up to a NULL */
         bool given;
-    } flags[] = {{"prefix", {"scan", "dump", "watch", "delete"}, of_call.prefix != NULL},
+    } flags[] = {{"prefix", {"scan", "count", "dump", "watch", "delete"}, of_call.prefix != NULL},
                  {"limit", {"scan", "watch", "holders"}, of_call.limit > 0},
                  {"keys", {"scan", "watch"}, of_call.keys_only},
+                 {"reverse", {"scan"}, of_call.reverse},
                  {"place", {"watch"}, of_call.place != NULL},
                  {"lives", {"dump"}, of_call.lives},
                  {"at_once", {"dump"}, of_call.at_once},

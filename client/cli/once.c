@@ -55,7 +55,7 @@ static int status_of(const struct line_call *call, const struct call_answer *ans
 static struct line parse(int count, char **words, struct wire_writer *first)
 {
     struct span fields[WORDS_MAX];
-    wire_write_raw(first, span_text(words[0]));
+    wire_write_raw(first, span_text(strcasecmp(words[0], "count") == 0 ? "scan" : words[0]));
     line_raise_word(first->data, first->size);
     if (count == 1 && span_equal(wire_writer_span(first), span_text(line_word(VERB_SCAN))))
         return (struct line){.kind = LINE_CALL, .call.verb = VERB_SCAN};
@@ -175,10 +175,10 @@ static int holders(struct madkv *kv, int count, char **words, const struct once_
 }
 
 /* Servers that were named without their managers may be one partition of several. */
-static int scan_all(struct madkv *kv, const struct line_call *call, const struct once_flags *flags)
+static int scan_all(struct madkv *kv, const struct line_call *call, bool counts, const struct once_flags *flags)
 {
     struct dump_share share = {0};
-    int status = list_run(kv, call, flags->form);
+    int status = (counts ? list_count : list_run)(kv, call, flags->form);
     if (status != WIRE_EXIT_OK || flags->options->server_addrs == NULL)
         return status;
     const char *problem = dump_share_find(kv, flags->options, &share);
@@ -202,13 +202,16 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
         return transact(kv, count, words, flags);
     if (strcasecmp(words[0], "holders") == 0)
         return holders(kv, count, words, flags);
+    const bool counts = strcasecmp(words[0], "count") == 0;
+    if (counts && count != 1 && count != 3)
+        wire_say_die(WIRE_EXIT_USAGE, "given '%s', expected count with two keys or none, or with --prefix", words[count - 1]);
     struct line line = parse(count, words, &first);
     if (line.kind == LINE_ERROR && !line.unknown)
         wire_say_die(WIRE_EXIT_USAGE, "%s", line.problem);
     if (line.kind != LINE_CALL)
         wire_say_die(WIRE_EXIT_USAGE,
                      "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, txn, lock, "
-                     "lease, holders, dump or load, as in get k",
+                     "lease, holders, count, dump or load, as in get k",
                      words[0]);
     bool is_scan = line.call.verb == VERB_SCAN;
     if (!is_scan && span_equal(line.call.value, span_text("-")))
@@ -217,8 +220,9 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
         line.call.prefix = span_text(flags->prefix);
     line.call.limit = flags->limit;
     line.call.keys_only = flags->keys_only;
+    line.call.reverse = flags->reverse;
     line.call.life_ms = flags->life_ms;
-    int status = is_scan ? scan_all(kv, &line.call, flags) : make(kv, &line.call, flags);
+    int status = is_scan ? scan_all(kv, &line.call, counts, flags) : make(kv, &line.call, flags);
     wire_writer_free(&first);
     wire_writer_free(&value);
     return status;

@@ -15,6 +15,7 @@
     "  madkv-client delete k          removes k: found or not_found\n"                                                  \
     "  madkv-client delete --prefix P removes all keys that begin so: how many\n"                                      \
     "  madkv-client scan [from to]    a line `key value` for each key, or for those from `from` to `to`, in order\n"    \
+    "  madkv-client count [from to]   the number of these keys\n"                                                      \
     "  madkv-client cas k old new     sets k to new if its value is old: swapped or not_swapped\n"                      \
     "  madkv-client create k v        sets k if there is no such key: created or not_created\n"                         \
     "  madkv-client incr k [n]        adds n, or 1, to the whole number that k is: the sum; no key counts as 0\n"       \
@@ -47,6 +48,7 @@ struct once_flags {
     const char *prefix;  /* of scan, watch, dump and delete: only keys that begin so; NULL: all */
     uint64_t limit;      /* of scan, watch and holders: at most so many lines; 0: any number */
     bool keys_only;      /* likewise: without the values */
+    bool reverse;        /* of scan: from the highest key down */
     const char *place;   /* of a watch: the file that keeps its place; NULL: none */
     bool lives;          /* of dump: with what is left of the lives of keys */
     bool at_once;        /* of dump: all pairs as of one moment */

@@ -277,7 +277,7 @@ static const struct command {
     {"create", "create k v      sets k if there is no such key", NULL},
     {"incr", "incr k [n]      adds n, or 1, to the whole number that k is; the sum", NULL},
     {"where", "where k         the partition that owns k, and its leader", NULL},
-    {"scan", "scan from to    all pairs with from <= key <= to, in byte order", NULL},
+    {"scan", "scan from to    all pairs with from <= key <= to, in byte order or --reverse", NULL},
     {"watch", "watch k         the pair, and then each change of it, until Ctrl-C", NULL},
     {"status", "status          the nodes and what they do", show_status},
     {"timing", "timing          shows how long calls take, or not", toggle_timing},

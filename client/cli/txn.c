@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/cli/txn_range.h"
 #include "wire/kv/check.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
@@ -17,17 +18,18 @@ enum {
 };
 
 struct txn {
-    enum show_form form;                          /* of the input and the answers */
-    struct wire_writer input;                     /* all of stdin; keys and values point into it */
-    size_t line;                                  /* the number of the line at hand */
-    struct madkv_guard guards[MADKV_CHECK_MAX];   /* the conditions */
-    size_t guard_lines[MADKV_CHECK_MAX];          /* where each stands */
-    size_t guard_count;                           /* how many */
-    struct madkv_effect effects[MADKV_CHECK_MAX]; /* the calls */
-    struct line_call calls[MADKV_CHECK_MAX];      /* the same, as they are shown */
-    size_t effect_lines[MADKV_CHECK_MAX];         /* where each stands */
-    size_t effect_count;                          /* how many */
-    bool is_complete;                             /* `commit` was read */
+    enum show_form form;      /* of the input and the answers */
+    struct wire_writer input; /* all of stdin; keys and values point into it */
+    size_t line;              /* the number of the line at hand */
+    struct madkv_guard guards[MADKV_TRANSACTION_MAX];   /* the conditions */
+    size_t guard_lines[MADKV_TRANSACTION_MAX];          /* where each stands */
+    size_t guard_count;                                 /* how many */
+    struct madkv_effect effects[MADKV_TRANSACTION_MAX]; /* the calls */
+    struct line_call calls[MADKV_TRANSACTION_MAX];      /* the same, as they are shown */
+    size_t effect_lines[MADKV_TRANSACTION_MAX];         /* where each stands */
+    size_t effect_count;                                /* how many */
+    struct madkv_range_room guard_rooms[MADKV_TRANSACTION_MAX], effect_rooms[MADKV_TRANSACTION_MAX];
+    bool is_complete; /* `commit` was read */
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -58,11 +60,19 @@ static const char *add_condition(struct txn *self, const struct span *words, siz
                                         [MADKV_HAS_VERSION] = "version",
                                         [MADKV_HAS_VALUE] = "value"};
     static const char usage[] =
-        "expected if absent k, if present k, if value k v or if version k n";
+        "expected if absent k, if present k, if value k v, if version k n or if range TOKEN";
     size_t kind = 0;
     int64_t version = 0;
     if (count < 3)
         return usage;
+    if (self->guard_count == MADKV_TRANSACTION_MAX)
+        return "a transaction has at most 1024 conditions";
+    self->guard_lines[self->guard_count] = self->line;
+    if (count == 3 && line_is_word(words[1], "range")) {
+        const size_t at = self->guard_count++;
+        bool is_token = txn_range_parse(words[2], &self->guard_rooms[at], &self->guards[at]);
+        return is_token ? NULL : "expected a token as a scan in txn prints it";
+    }
     while (kind <= MADKV_HAS_VALUE && !line_is_word(words[1], names[kind]))
         kind++;
     if (kind > MADKV_HAS_VALUE || count != (kind < MADKV_HAS_VERSION ? 3 : 4))
@@ -71,10 +81,7 @@ static const char *add_condition(struct txn *self, const struct span *words, siz
         return "a key is 1 to 511 bytes";
     if (kind == MADKV_HAS_VERSION && (!wire_number_parse(words[3], &version) || version < 0))
         return "expected a version as get prints it with -w json";
-    if (self->guard_count == MADKV_CHECK_MAX)
-        return "a transaction has at most 64 conditions";
     const struct span value = kind == MADKV_HAS_VALUE ? words[3] : span_of(NULL, 0);
-    self->guard_lines[self->guard_count] = self->line;
     self->guards[self->guard_count++] = (struct madkv_guard){.kind = (enum madkv_guard_kind)kind,
                                                              .key = words[2].data,
                                                              .key_size = words[2].size,
@@ -92,23 +99,30 @@ static const char *add_call(struct txn *self, struct span *words, size_t count)
     } calls[] = {{"put", MADKV_DO_PUT},
                  {"delete", MADKV_DO_DELETE},
                  {"incr", MADKV_DO_ADD},
-                 {"get", MADKV_DO_GET}};
+                 {"get", MADKV_DO_GET},
+                 {"scan", MADKV_DO_SCAN}};
     const size_t call_count = sizeof calls / sizeof calls[0];
     size_t index = 0;
     while (index < call_count && !line_is_word(words[0], calls[index].word))
         index++;
     if (index == call_count)
-        return "expected if, put, delete, incr, get or commit";
+        return "expected if, put, delete, incr, get, scan or commit";
     const struct line line = line_of_typed_words(words, count);
     const struct line_call *call = &line.call;
     if (line.kind != LINE_CALL)
         return line.problem;
-    if (call->prefix.size > 0)
+    if (call->verb == VERB_DELETE && call->prefix.size > 0)
         return "a transaction deletes single keys, not a prefix";
-    if (self->effect_count == MADKV_CHECK_MAX)
-        return "a transaction has at most 64 calls";
+    if (self->effect_count == MADKV_TRANSACTION_MAX)
+        return "a transaction has at most 1024 calls";
     self->effect_lines[self->effect_count] = self->line;
     self->calls[self->effect_count] = *call;
+    if (call->verb == VERB_SCAN) {
+        const struct madkv_range range = call_range(call);
+        const size_t at = self->effect_count++;
+        self->effects[at] = madkv_range_effect(&range, call->reverse, &self->effect_rooms[at]);
+        return NULL;
+    }
     self->effects[self->effect_count++] =
         (struct madkv_effect){.kind = calls[index].kind,
                               .key = call->key.data,
@@ -163,10 +177,13 @@ static void parse_input(struct txn *self)
 
 /* --- answering -------------------------------------------------------------------------------- */
 
-static struct call_answer next_answer(struct madkv *kv)
+/* Nothing is printed yet, so no script takes a part of a range for all of it. */
+static struct call_answer next_answer(const struct txn *self, struct madkv *kv, size_t index)
 {
     struct madkv_item item = {0};
     madkv_next_item(kv, &item);
+    if (self->calls[index].verb == VERB_SCAN && !txn_range_is_whole(&self->calls[index], item.value))
+        wire_say_die(WIRE_EXIT_FAILED, "line %zu: the range is too large for one answer of at most 2 MiB and 20,000 keys; give --limit or --keys", self->effect_lines[index]);
     return (struct call_answer){.found = item.found, .version = item.version, .value = item.value};
 }
 
@@ -175,8 +192,10 @@ static void add_lines(const struct txn *self, struct madkv *kv, bool is_committe
 {
     wire_write_text(out, is_committed ? "committed\n" : "not_committed\n");
     for (size_t i = 0; is_committed && i < self->effect_count; i++) {
-        struct call_answer answer = next_answer(kv);
-        show_listed_line(&self->calls[i], &answer, self->form, out);
+        struct call_answer answer = next_answer(self, kv, i);
+        if (self->calls[i].verb != VERB_SCAN)
+            show_listed_line(&self->calls[i], &answer, self->form, out);
+        else txn_range_lines(&self->calls[i], answer.value, self->form, out);
     }
 }
 
@@ -195,8 +214,10 @@ static void add_json(const struct txn *self, struct madkv *kv, const struct call
     if (whole->is_set) {
         json_open_member(&json, "results", '[');
         for (size_t i = 0; i < self->effect_count; i++) {
-            struct call_answer answer = next_answer(kv);
-            show_json_call(&json, &self->calls[i], &answer);
+            struct call_answer answer = next_answer(self, kv, i);
+            if (self->calls[i].verb != VERB_SCAN)
+                show_json_call(&json, &self->calls[i], &answer);
+            else txn_range_json(&self->calls[i], answer.value, &json);
         }
         json_close(&json, ']');
     }
@@ -253,7 +274,8 @@ static int commit(const struct txn *self, struct madkv *kv)
 
 int txn_run(struct madkv *kv, enum show_form form)
 {
-    struct txn self = {.form = form};
+    static struct txn self; /* too large for the stack */
+    self.form = form;
     read_input(&self);
     parse_input(&self);
     int status = commit(&self, kv);

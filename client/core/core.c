@@ -164,6 +164,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->peeks = from->peeks;
     call->one_page = from->one_page;
     call->after = from->after;
+    call->reverse = from->reverse;
     call->keys_only = from->keys_only;
     call->one_partition = from->one_partition;
     call->limit = from->limit;

@@ -91,7 +91,8 @@ struct client_call {
     struct span value;  /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK and FILL: the body (wire/kv/check.h, fill.h) */
     wire_time timeout;  /* give up that long after submit; 0: never */
     bool one_page;      /* of SCAN: end with the first page of a partition; the last key says how far that is */
-    bool after;         /* of SCAN: leave `key` itself out */
+    bool after;         /* of SCAN: leave out the key at which it begins */
+    bool reverse;       /* of SCAN: begin at `value`, and descend */
     bool keys_only;     /* of SCAN: leave the values out, as if they were empty */
     bool one_partition; /* of SCAN: ask only the owner of the key to end at */
     uint64_t limit;     /* of SCAN: end after so many pairs; 0: do not */
@@ -373,7 +374,7 @@ const char *client_reason_text(enum client_reason reason);
 const char *client_reason_explain(enum client_reason reason, const struct buf *result);
 const char *client_trouble_text(enum client_trouble trouble);
 
-/* The pairs of a SCAN's result, in byte order, without repeats: open a reader on buf_span(result)
+/* The pairs of a SCAN's result, in its order, without repeats: open a reader on buf_span(result)
  * with wire_reader_of, then take pairs with wire_kv_page_next until it is false. */
 
 #endif

@@ -169,7 +169,8 @@ struct call {
     enum wire_kv_op op;      /* which */
     bool peeks;              /* of LOOK: as submitted */
     bool one_page;           /* of SCAN: likewise, and so are the next ones */
-    bool after;              /* without `key` */
+    bool after;              /* without the key at which it begins */
+    bool reverse;            /* from `value` down to `key` */
     bool keys_only;          /* without values */
     bool one_partition;      /* only the owner of `value` */
     uint64_t limit;          /* 0: there is none */

@@ -5,6 +5,7 @@
 #include "client/core/core_watch_inside.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "wire/kv/check.h"
 #include "wire/kv/move.h"
@@ -41,13 +42,15 @@ static void start_request(struct client_core *core, struct call *call, uint32_t 
 /* Whether no partition can have all keys of the call. */
 static bool is_apart(const struct client_core *core, const struct call *call)
 {
-    struct wire_check check;
     struct span key;
     bool apart = false;
-    if (!wire_kv_is_check(call->op) || wire_check_decode(call->value, &check) != WIRE_OK)
+    if (!wire_kv_is_check(call->op))
         return false;
-    for (size_t i = 0; wire_check_key(&check, i, &key); i++)
+    struct wire_check *check = wire_alloc(sizeof *check); /* the program's stack may be small */
+    bool decodes = wire_check_decode(call->value, check) == WIRE_OK;
+    for (size_t i = 0; decodes && wire_check_key(check, i, &key); i++)
         apart |= route_group_of_key(core, key) != route_group_of_key(core, call->key);
+    free(check);
     return apart;
 }
 

@@ -1,6 +1,6 @@
 /* Scans of the client core: a key range lies in every partition, so every partition is asked, side
- * by side and a page at a time; the pages are merged into one result in byte order. Only the owner
- * of the key is asked where the range can hold no other one. See core_inside.h.
+ * by side and a page at a time; the pages are merged into one result in byte order, or its reverse. Only the owner
+ * is asked where the range can hold just one key, or one hash tag. See core_inside.h.
  *
  * A part that has run out of pairs and has more pages stops the merge until its next page is there,
  * so besides the result there is one page per partition in memory. The next page begins behind the
@@ -17,14 +17,20 @@
 #include <assert.h>
 #include <stdlib.h>
 
+static struct wire_bounds bounds_of(const struct call *call)
+{
+    return (struct wire_bounds){call->key, call->value, call->reverse, call->after};
+}
+
 static void ask_page(struct client_core *core, struct call *call, uint32_t index)
 {
     struct part *part = &call->scan->parts[index];
     struct wire_kv_call body = {.op = WIRE_KV_SCAN, .key = call->key, .value = call->value};
     uint64_t left = call->limit - call->scan->count;
     body.after = call->after;
+    body.reverse = call->reverse;
     if (part->last_size > 0) {
-        body.key = span_of(part->last, part->last_size);
+        *(call->reverse ? &body.value : &body.key) = span_of(part->last, part->last_size);
         body.after = true;
     } else if (part->refusals > 1 && span_equal(call->key, span_of("", 1))) {
         body.key = span_text("\1");
@@ -51,6 +57,8 @@ static bool has_one_key(const struct call *call)
 {
     uint8_t first[WIRE_KEY_BYTES_MAX]; /* the first key that is in the range, if any is */
     size_t size = call->key.size;
+    if (call->reverse)
+        return span_compare(call->key, call->value) >= 0;
     memcpy(first, call->key.data, size);
     if (call->after && size < sizeof first) {
         first[size++] = 0;
@@ -84,7 +92,8 @@ void scan_start(struct client_core *core, struct call *call)
     assert(scan->part_count == 0);
     scan->parts = wire_calloc(core->owner_reach, sizeof *scan->parts);
     scan->part_count = core->owner_reach;
-    bool asks_one = call->one_partition || has_one_key(call);
+    const struct wire_bounds bounds = bounds_of(call);
+    bool asks_one = call->one_partition || has_one_key(call) || (core->shape.has_tags && wire_bounds_have_one_tag(&bounds));
     uint32_t owner = route_group_of_key(core, call->value);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         memcpy(scan->parts[i].last, last.data, last.size);
@@ -117,25 +126,21 @@ void scan_stop(struct client_core *core, struct call *call)
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
-static bool is_in_range(const struct call *call, struct span key)
-{
-    int order = span_compare(key, call->key);
-    return (order > 0 || (order == 0 && !call->after)) && span_compare(key, call->value) <= 0;
-}
-
-/* Whether a page is what was asked for: legal pairs, in the range, ascending, and some if there is
+/* Whether a page is what was asked for: legal pairs, in the range, in order, and some if there is
  * more to come (else the next page would be this one again). */
 static bool page_ok(const struct call *call, const struct part *part, struct span page)
 {
     bool more;
     struct wire_reader in = wire_kv_page_open(page, &more);
-    struct span key, value, before = span_of(part->last, part->last_size);
+    struct span key, value;
+    struct wire_bounds rest = bounds_of(call);
     bool any = false;
+    if (part->last_size > 0)
+        wire_bounds_go_past(&rest, span_of(part->last, part->last_size));
     while (wire_kv_page_next(&in, &key, &value)) {
-        if (!wire_kv_key_ok(key) || !wire_kv_value_ok(value) || span_compare(key, before) <= 0 ||
-            !is_in_range(call, key))
+        if (!wire_kv_key_ok(key) || !wire_kv_value_ok(value) || !wire_bounds_have(&rest, key))
             return false;
-        before = key;
+        wire_bounds_go_past(&rest, key);
         any = true;
     }
     return wire_read_end(&in) == WIRE_OK && (any || !more);
@@ -160,8 +165,8 @@ static void part_next(struct client_core *core, struct call *call, uint32_t inde
         ask_page(core, call, index);
 }
 
-/* The part with the smallest key; part_count: none has a pair, or one must be waited for. */
-static uint32_t smallest(const struct scan *scan)
+/* The part with the next key; part_count: none has a pair, or one must be waited for. */
+static uint32_t next_part(const struct scan *scan, bool reverse)
 {
     uint32_t found = scan->part_count;
     for (uint32_t i = 0; i < scan->part_count; i++) {
@@ -169,7 +174,7 @@ static uint32_t smallest(const struct scan *scan)
         if (part->request != NULL)
             return scan->part_count;
         if (part->has_pair &&
-            (found == scan->part_count || span_compare(part->key, scan->parts[found].key) < 0))
+            (found == scan->part_count || wire_scan_order(reverse, part->key, scan->parts[found].key) < 0))
             found = i;
     }
     return found;
@@ -215,7 +220,7 @@ static void merge(struct client_core *core, struct call *call)
 {
     struct scan *scan = call->scan;
     uint32_t index;
-    while (!scan->is_cut && (index = smallest(scan)) < scan->part_count) {
+    while (!scan->is_cut && (index = next_part(scan, call->reverse)) < scan->part_count) {
         struct span value = call->keys_only ? span_of(NULL, 0) : scan->parts[index].value;
         scan->last_at = scan->result.size;
         wire_kv_page_add(&scan->result, scan->parts[index].key, value);
@@ -253,7 +258,7 @@ bool scan_ask_plainly(struct client_core *core, struct request *request)
     struct call *call = request->call;
     uint32_t index = request->part;
     struct part *part = &call->scan->parts[index];
-    if (part->refusals == 2)
+    if (part->refusals == 2 || call->reverse)
         return false;
     part->refusals++;
     request_free(core, &part->request);

@@ -22,7 +22,7 @@ Threads and greenlets may share a Client: none waits for another one's call. A p
 child may go on with its clients.
 """
 
-from ._arguments import CALLS_MAX, CHECK_MAX, KEEP_TTL, LOCK_TTL
+from ._arguments import CALLS_MAX, CHECK_MAX, KEEP_TTL, LOCK_TTL, TRANSACTION_MAX
 from ._async_client import AsyncClient
 from ._check import Check
 from ._client import Client
@@ -37,8 +37,8 @@ from ._watch import AsyncWatch, Watch
 
 __all__ = ["Action", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncTransaction", "AsyncWatch", "CALLS_MAX",
            "CHECK_MAX", "Check", "Checked", "Client", "End", "Error", "Event", "Item", "KEEP_TTL", "Kind", "LOCK_TTL",
-           "Lease", "LeaseLost", "Lock", "LockLost", "Mirror", "Outcome", "Result", "Transaction", "Watch", "tell",
-           "version"]
+           "Lease", "LeaseLost", "Lock", "LockLost", "Mirror", "Outcome", "Result", "TRANSACTION_MAX", "Transaction",
+           "Watch", "tell", "version"]
 
 # Tracebacks and pickles name the package, not its inner modules.
 for _name in __all__:

@@ -11,7 +11,8 @@ from typing import Any, SupportsFloat, TypeVar
 from ._results import Invalid, OutOfRange, Outcome
 
 CALLS_MAX = 64  # in flight at once
-CHECK_MAX = 64  # guards of one check, and effects; so also the keys that a transaction reads, and writes
+TRANSACTION_MAX = 1024  # guards of one check, and effects; so also the keys that a transaction reads, and writes
+CHECK_MAX = 64  # the same limit of servers up to commit 744dade; get_many and put_many make batches of this size
 LOCK_TTL = 10.0  # seconds, by default
 _KEY_BYTES_MAX, VALUE_BYTES_MAX = 511, 1024 * 1024
 SECONDS_MAX = 100 * 366 * 24 * 3600  # of a TTL

@@ -5,13 +5,14 @@ import os
 import types
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
-from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys,
-                         to_limit, to_pairs, to_path, to_timeout)
+from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_key, to_keys, to_pairs,
+                         to_path, to_timeout)
 from ._calls import Calls
 from ._check import Check
 from ._lease import AsyncLease
 from ._lock import AsyncLock
 from ._looped import Looped
+from ._range import Range
 from ._results import Action, Checked
 from ._service import Service
 from ._session import Request, Settings, tell
@@ -82,8 +83,9 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
                    timeout: Seconds | None = None) -> int:
         return await self._calls(timeout).incr(key, amount, ttl)
 
-    async def get_many(self, keys: Iterable[bytes | str], *, timeout: Seconds | None = None) -> list[bytes | None]:
-        return await self._calls(timeout).get_many(to_keys(keys))
+    async def get_many(self, keys: Iterable[bytes | str], *, atomic: bool = False,
+                       timeout: Seconds | None = None) -> list[bytes | None]:
+        return await self._calls(timeout).get_many(to_keys(keys), atomic)
 
     async def put_many(self, pairs: Pairs, ttl: Ttl = None, *, timeout: Seconds | None = None) -> None:
         await self._calls(timeout).put_many(to_pairs(pairs), ttl)
@@ -91,22 +93,22 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
     async def delete_prefix(self, prefix: bytes | str, *, timeout: Seconds | None = None) -> int:
         return await self._calls(timeout).delete_prefix(to_key(prefix, "a prefix"))
 
-    async def scan(self, first: bytes | str, last: bytes | str, *,
+    async def scan(self, first: bytes | str, last: bytes | str, *, reverse: bool = False, keys_only: bool = False,
                    limit: int | None = None, timeout: Seconds | None = None) -> list[tuple[bytes, bytes]]:
-        return await self._calls(timeout).scan(first, last, limit)
+        return await self._calls(timeout).scan(Range.given((first, last, b""), limit, reverse, keys_only))
 
     async def pairs(self, first: bytes | str = b"", last: bytes | str = b"", *,
-                    prefix: bytes | str = b"", limit: int | None = None,
+                    prefix: bytes | str = b"", limit: int | None = None, reverse: bool = False, keys_only: bool = False,
                     timeout: Seconds | None = None) -> AsyncIterator[tuple[bytes, bytes]]:
-        ends = to_bytes(first), to_bytes(last), to_bytes(prefix)
-        after, left = b"", to_limit(limit)
-        while left:
-            page = await self._calls(timeout).call(Request.of_range(ends, after, left))
-            for pair in page.pairs:
+        rest = Range.given((first, last, prefix), limit, reverse, keys_only)
+        while rest.limit:
+            pairs, rest = await self._calls(timeout).page(rest)
+            for pair in pairs:
                 yield pair
-            if not page.found:
-                return
-            after, left = page.pairs[-1][0], left - len(page.pairs)
+
+    async def count(self, first: bytes | str = b"", last: bytes | str = b"", *, prefix: bytes | str = b"",
+                    limit: int | None = None, timeout: Seconds | None = None) -> int:
+        return await self._calls(timeout).count(Range.given((first, last, prefix), limit, False, True))
 
     async def check(self, check: Check, *, timeout: Seconds | None = None) -> Checked:
         return await self._calls(timeout).check(check)

@@ -1,13 +1,12 @@
 """The calls that Client and AsyncClient share. Client describes them."""
 
 import functools
-import math
 from collections.abc import Iterator
 
-from ._arguments import (CALLS_MAX, CHECK_MAX, EVER, VALUE_BYTES_MAX, Seconds, Ttl, to_key, to_limit, to_timeout,
-                         ttl_ms)
+from ._arguments import CALLS_MAX, CHECK_MAX, EVER, TRANSACTION_MAX, VALUE_BYTES_MAX, Seconds, Ttl, to_timeout, ttl_ms
 from ._check import Check
 from ._clock import end_after
+from ._range import Pair, Range
 from ._results import Action, Checked, End, Error, Invalid, Outcome, Result
 from ._session import Request
 from ._transport import Transport
@@ -21,6 +20,11 @@ class Calls:
         self.transport = transport
         self.end = None if timeout is None else end_after(to_timeout(timeout) or None)
 
+    def within(self, timeout: Seconds | None) -> "Calls":
+        """Returns calls that end after the timeout, or at this deadline if that is earlier."""
+        other = Calls(self.transport, timeout)
+        return other if self.end is None or (other.end is not None and other.end < self.end) else self
+
     async def call(self, request: Request) -> Result:
         (result,) = await self.transport.run([request], self.end)
         if result.error is not None:
@@ -32,11 +36,22 @@ class Calls:
         assert checked is not None
         return checked
 
-    async def scan(self, first: bytes | str, last: bytes | str, limit: int | None) -> list[tuple[bytes, bytes]]:
-        if (count := to_limit(limit)) == math.inf:
-            return (await self.call(Request.of_action(Action.SCAN, first, last))).pairs
-        request = Request.of_range((to_key(first), to_key(last), b""), limit=count, one_page=False)
-        return (await self.call(request)).pairs if count else []
+    async def scan(self, wanted: Range) -> list[Pair]:
+        if not wanted.first or not wanted.last:
+            raise Invalid("given 0 bytes, expected two keys: a key is 1 to 511 bytes", Outcome.INVALID)
+        return (await self.call(Request.of_range(wanted, one_page=False))).pairs if wanted.limit else []
+
+    async def page(self, wanted: Range) -> tuple[list[Pair], Range]:
+        """Returns the first pairs, and the rest of the range."""
+        page = await self.call(Request.of_range(wanted))
+        return page.pairs, wanted.rest(page.pairs[-1][0] if page.found else b"", len(page.pairs))
+
+    async def count(self, rest: Range) -> int:
+        count = 0
+        while rest.limit:
+            pairs, rest = await self.page(rest)
+            count += len(pairs)
+        return count
 
     async def put(self, key: bytes | str, value: bytes | str, ttl: Ttl) -> bool:
         if ttl_ms(ttl) == EVER:
@@ -54,11 +69,17 @@ class Calls:
             raise Invalid(f"{what} {key!r} is no whole number of 64 bits: nothing was changed", Outcome.FAILED)
         return int(checked.items[0].value or b"")
 
-    async def get_many(self, keys: list[bytes]) -> list[bytes | None]:
+    async def get_many(self, keys: list[bytes], atomic: bool) -> list[bytes | None]:
+        if atomic and len(keys) > TRANSACTION_MAX:
+            raise Invalid(f"given {len(keys)} keys, expected at most {TRANSACTION_MAX} with atomic=True",
+                          Outcome.INVALID)
         values: list[bytes | None] = []
-        batch = CHECK_MAX
+        batch = len(keys) if atomic else CHECK_MAX
         while len(values) < len(keys):
             checked = await self.check(functools.reduce(Check.get, keys[len(values):len(values) + batch], Check()))
+            if checked.end == End.TOO_LARGE and atomic:
+                raise Invalid("the values are too large for one answer of about 2 MiB; a transaction reads more at one "
+                              "moment", Outcome.FAILED)
             if checked.end == End.TOO_LARGE:
                 batch = max(1, min(batch, len(keys) - len(values)) // 2)
             values += [item.value for item in checked.items]
@@ -78,19 +99,17 @@ class Calls:
                         error.timed_out) from error
 
     async def delete_prefix(self, prefix: bytes) -> int:
-        deleted, after, more = 0, b"", True
+        deleted, rest = 0, Range(prefix=prefix, keys_only=True)
         try:
-            while more:
-                page = await self.call(Request.of_range((b"", b"", prefix), after, keys_only=True))
-                for first in range(0, len(page.pairs), CALLS_MAX):
-                    keys = [key for key, _ in page.pairs[first:first + CALLS_MAX]]
+            while rest.limit:
+                pairs, rest = await self.page(rest)
+                for first in range(0, len(pairs), CALLS_MAX):
+                    keys = [key for key, _ in pairs[first:first + CALLS_MAX]]
                     deletes = [Request.of_action(Action.DELETE, key) for key in keys]
                     results = await self.transport.run(deletes, self.end)
                     deleted += sum(result.error is None and result.found for result in results)
                     if errors := [result.error for result in results if result.error is not None]:
                         raise max(errors, key=lambda error: error.outcome == Outcome.UNKNOWN)
-                    after = keys[-1]
-                more = page.found
         except Error as error:
             if deleted == 0:
                 raise

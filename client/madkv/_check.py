@@ -21,6 +21,7 @@ class Effect(enum.IntEnum):
     DELETE = 2
     ADD = 3
     LIVE = 4
+    SCAN = 5
 
 
 class Fence(abc.ABC):
@@ -36,8 +37,8 @@ class Fence(abc.ABC):
 
 
 class Check:
-    """Guards and effects on up to 64 keys each, wherever they are: all effects happen at once if all guards hold, else
-    none does.
+    """Guards and effects on up to 1,024 keys each, wherever they are: all effects happen at once if all guards hold,
+    else none does.
 
         kv.check(madkv.Check().has_value("k", "old").put("k", "new"))
     """

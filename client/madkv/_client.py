@@ -1,12 +1,14 @@
 """The blocking client."""
 
+import contextvars
 import inspect
 import os
 import types
+import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys,
-                         to_limit, to_pairs, to_path, to_timeout, wrong_type)
+from ._arguments import (KEEP_TTL, LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_key, to_keys, to_pairs,
+                         to_path, to_timeout, wrong_type)
 from ._blocking import Blocking, Own
 from ._calls import Calls
 from ._check import Check
@@ -14,12 +16,16 @@ from ._clock import PATIENCE_MS, end_after, now
 from ._lease import Lease
 from ._lock import Lock
 from ._mirror import Mirror
+from ._range import Range
 from ._results import Action, Checked, Result
 from ._service import Service
 from ._session import Request, Session, Settings, tell
 from ._transaction import Attempt, Transaction, require_transaction, transact
 from ._transport import finish
 from ._watch import Holders, Watch
+
+# The client whose `transact` runs a function in this thread or greenlet.
+_transacting: contextvars.ContextVar[object] = contextvars.ContextVar("transacting", default=None)
 
 
 class Client:  # pylint: disable=too-many-public-methods
@@ -49,12 +55,17 @@ class Client:  # pylint: disable=too-many-public-methods
         self._service = Service(Settings(to_addresses(manager_addrs), to_addresses(server_addrs),
                                            to_timeout(timeout), notice, watched, to_path(key_file), cluster))
         self._transport = Blocking(self._service)
+        self._has_warned = False
 
     @property
     def _own(self) -> Own:
         return self._transport.own
 
     def _calls(self, timeout: Seconds | None) -> Calls:
+        if _transacting.get() is self and not self._has_warned:
+            self._has_warned = True
+            warnings.warn("this call is not part of the transaction around it, so nothing guards what it reads: "
+                          "call tx, the function's argument", RuntimeWarning, stacklevel=3)
         return Calls(self._transport, timeout)
 
     def close(self) -> None:
@@ -106,12 +117,14 @@ class Client:  # pylint: disable=too-many-public-methods
         """Adds to the whole number that the value is, and returns the sum. No key counts as 0. `ttl`: as of `put`."""
         return finish(self._calls(timeout).incr(key, amount, ttl))
 
-    def get_many(self, keys: Iterable[bytes | str], *, timeout: Seconds | None = None) -> list[bytes | None]:
+    def get_many(self, keys: Iterable[bytes | str], *, atomic: bool = False,
+                 timeout: Seconds | None = None) -> list[bytes | None]:
         """Their values, in order; None where there is none.
 
-        Up to 64 keys with up to 1 MiB of values are read at one moment, more in batches.
+        Up to 64 keys with up to 1 MiB of values are read at one moment, more in batches. With `atomic`, up to 1,024
+        keys with about 2 MiB are read at one moment, and more raise an Error.
         """
-        return finish(self._calls(timeout).get_many(to_keys(keys)))
+        return finish(self._calls(timeout).get_many(to_keys(keys), atomic))
 
     def put_many(self, pairs: Pairs, ttl: Ttl = None, *, timeout: Seconds | None = None) -> None:
         """Sets the keys of a dictionary, or of a list of (key, value).
@@ -125,27 +138,31 @@ class Client:  # pylint: disable=too-many-public-methods
         """Removes the keys that begin so, one by one, and returns how many. A key written meanwhile may stay."""
         return finish(self._calls(timeout).delete_prefix(to_key(prefix, "a prefix")))
 
-    def scan(self, first: bytes | str, last: bytes | str, *,
+    def scan(self, first: bytes | str, last: bytes | str, *, reverse: bool = False, keys_only: bool = False,
              limit: int | None = None, timeout: Seconds | None = None) -> list[tuple[bytes, bytes]]:
-        """The pairs from key `first` to key `last`, both included, in byte order; at most `limit` of them."""
-        return finish(self._calls(timeout).scan(first, last, limit))
+        """The pairs from key `first` to key `last`, both included, in byte order; at most `limit` of them.
+
+        `reverse`: from `last` down to `first`. `keys_only`: no value is sent, and each pair has an empty one.
+        """
+        return finish(self._calls(timeout).scan(Range.given((first, last, b""), limit, reverse, keys_only)))
 
     def pairs(self, first: bytes | str = b"", last: bytes | str = b"", *,
-              prefix: bytes | str = b"", limit: int | None = None,
+              prefix: bytes | str = b"", limit: int | None = None, reverse: bool = False, keys_only: bool = False,
               timeout: Seconds | None = None) -> Iterator[tuple[bytes, bytes]]:
         """The same one by one: they are fetched page by page, so that any number takes little memory.
 
         Where `first` or `last` is left out, there is no such end. `prefix`: only keys that begin so. Each pair is as of
         some moment since its page was asked for. `timeout` is for each page. The iterator belongs to one thread.
         """
-        ends = to_bytes(first), to_bytes(last), to_bytes(prefix)
-        after, left = b"", to_limit(limit)
-        while left:
-            page = finish(self._calls(timeout).call(Request.of_range(ends, after, left)))
-            yield from page.pairs
-            if not page.found:
-                return
-            after, left = page.pairs[-1][0], left - len(page.pairs)
+        rest = Range.given((first, last, prefix), limit, reverse, keys_only)
+        while rest.limit:
+            pairs, rest = finish(self._calls(timeout).page(rest))
+            yield from pairs
+
+    def count(self, first: bytes | str = b"", last: bytes | str = b"", *, prefix: bytes | str = b"",
+              limit: int | None = None, timeout: Seconds | None = None) -> int:
+        """Returns the number of pairs that `pairs` finds. No value is sent."""
+        return finish(self._calls(timeout).count(Range.given((first, last, prefix), limit, False, True)))
 
     def check(self, check: Check, *, timeout: Seconds | None = None) -> Checked:
         """Does all that the check says, or nothing."""
@@ -154,14 +171,18 @@ class Client:  # pylint: disable=too-many-public-methods
     def transact(self, function: Callable[[Transaction], T], *, timeout: Seconds | None = None) -> T:
         """Runs `function(transaction)`, commits its writes at once, and returns its result. Strictly serializable.
 
-        If another client changed a key that the function read, nothing is written and the function runs again, until
+        If another client changed what the function read, nothing is written and the function runs again, until
         the client's timeout. So it should change nothing outside the transaction. If it raises an exception, nothing
         is written. An Error is never followed by another run: its `outcome` says whether the writes may have happened.
         """
         require_transaction(function)
 
         async def attempt(state: Attempt) -> T:
-            result = function(Transaction(state))
+            outer = _transacting.set(self)
+            try:
+                result = function(Transaction(state))
+            finally:
+                _transacting.reset(outer)
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError("given an async function, expected a plain one; AsyncClient.transact takes those")

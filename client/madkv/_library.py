@@ -9,6 +9,11 @@ class RawBytes(ctypes.Structure):
 
     _fields_ = [("data", ctypes.c_void_p), ("size", ctypes.c_size_t)]
 
+    @staticmethod
+    def pointing_to(given: bytes) -> "RawBytes":
+        """The caller keeps the bytes alive."""
+        return RawBytes(ctypes.cast(ctypes.c_char_p(given), ctypes.c_void_p), len(given))
+
     def copy(self) -> bytes:
         """What it points to is good until the next call only."""
         return ctypes.string_at(self.data, self.size) if self.size else b""
@@ -60,6 +65,28 @@ class RawEffect(ctypes.Structure):
     _fields_ = [("kind", ctypes.c_int), ("key", ctypes.c_char_p), ("key_size", ctypes.c_size_t),
                 ("value", ctypes.c_char_p), ("value_size", ctypes.c_size_t), ("amount", ctypes.c_int64),
                 ("life_ms", ctypes.c_uint64)]
+
+
+class RawMadeGuard(ctypes.Structure):
+    """struct madkv_guard, as the library returns it: its bytes may hold NUL."""
+
+    _fields_ = [("kind", ctypes.c_int), ("key", RawBytes), ("version", ctypes.c_uint64), ("value", RawBytes)]
+
+
+class RawMadeEffect(ctypes.Structure):
+    """struct madkv_effect, likewise"""
+
+    _fields_ = [("kind", ctypes.c_int), ("key", RawBytes), ("value", RawBytes), ("amount", ctypes.c_int64),
+                ("life_ms", ctypes.c_uint64)]
+
+
+RawRangeRoom = ctypes.c_char * 1280
+
+
+class RawPage(ctypes.Structure):
+    """struct madkv_page"""
+
+    _fields_ = [("rest", RawBytes), ("ends_early", ctypes.c_bool)]
 
 
 class RawItem(ctypes.Structure):
@@ -144,6 +171,11 @@ def _load() -> ctypes.CDLL:
             ("set_timeout", ctypes.c_int, [handle, ctypes.c_int64]),
             ("partition", ctypes.c_int, [handle, ctypes.c_char_p, size]),
             ("start_scan", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
+            ("start_scan_reverse", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
+            ("range_effect", RawMadeEffect, [pointer(RawRange), ctypes.c_bool, ctypes.c_void_p]),
+            ("range_guard", RawMadeGuard, [RawBytes, ctypes.c_char_p, size, ctypes.c_void_p]),
+            ("page_open", RawPage, [RawBytes]),
+            ("page_next", ctypes.c_bool, [pointer(RawPage), pointer(RawBytes), pointer(RawBytes)]),
             ("watch", ctypes.c_int, [handle, pointer(RawWatching), pointer(number)]),
             ("unwatch", None, [handle, number]),
             ("defer_events", None, [handle]),
@@ -175,5 +207,5 @@ def version() -> str:
 
 def holder_in(value: bytes) -> str:
     """The holder's name in the value of a lock."""
-    name = LIBRARY.madkv_lock_holder(RawBytes(ctypes.cast(ctypes.c_char_p(value), ctypes.c_void_p), len(value)))
+    name = LIBRARY.madkv_lock_holder(RawBytes.pointing_to(value))
     return str(name.copy().decode(errors="replace"))

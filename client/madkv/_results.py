@@ -23,7 +23,7 @@ class End(enum.IntEnum):
     NOT_HELD = 1      # a guard did not hold; nothing has changed, as in the next three cases
     NO_NUMBER = 2     # an effect adds to a value that is not a 64-bit integer
     OUT_OF_RANGE = 3  # a sum does not fit 64 bits
-    TOO_LARGE = 4     # the values that are to be answered are too large together
+    TOO_LARGE = 4     # the values that are to be answered, or to get a TTL, are too large together
 
 
 class Outcome(enum.IntEnum):

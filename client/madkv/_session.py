@@ -10,7 +10,8 @@ from ._arguments import require_function, to_bytes, wrong_type
 from ._check import Check, Effect
 from ._clock import now
 from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawLeaseView, RawNotice,
-                       RawOptions, RawRange, RawResult)
+                       RawOptions, RawResult)
+from ._range import Range
 from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Result
 
 _NO_MEMORY = "out of memory"  # begins the library's problem then
@@ -200,16 +201,12 @@ class Request:
         keys = dict.fromkeys([guard[1] for guard in check.guards] + [effect[1] for effect in check.effects])
         return Request(lambda session: session.begin(LIBRARY.madkv_start_check, first, guards, len(guards), effects,
                                                      len(effects)),
-                       list(keys), all(effect[0] == Effect.GET for effect in check.effects))
+                       list(keys), all(effect[0] in (Effect.GET, Effect.SCAN) for effect in check.effects))
 
     @staticmethod
-    def of_range(ends: tuple[bytes, bytes, bytes], after: bytes = b"", limit: float = math.inf, *,
-                 keys_only: bool = False, one_page: bool = True) -> "Request":
-        """ends: the first key, the last one, and the prefix."""
-        first, last, prefix = ends
-        scanned = RawRange(first, len(first), last, len(last), prefix, len(prefix), after, len(after),
-                           0 if limit == math.inf else int(limit), keys_only, one_page)
-        return Request(lambda session: session.begin(LIBRARY.madkv_start_scan, b"", scanned), [], True)
+    def of_range(wanted: Range, one_page: bool = True) -> "Request":
+        start = LIBRARY.madkv_start_scan_reverse if wanted.reverse else LIBRARY.madkv_start_scan
+        return Request(lambda session: session.begin(start, b"", wanted.raw(one_page)), [], True)
 
     def given_up(self, why: str, timed_out: bool = False) -> Error:
         """For a call that was sent, and whose answer this module no longer waits for."""

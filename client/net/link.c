@@ -12,7 +12,7 @@
  * gives it up after so many questions. */
 enum { PROBE_S = 1, PROBES = 3 };
 /* What a peer does not take yet may be so much: all that a session has under way. More is refused. */
-enum { BACKLOG_BYTES = WIRE_SESSION_WINDOW * WIRE_COMMAND_BYTES_MAX };
+enum { BACKLOG_BYTES = WIRE_SESSION_WINDOW * WIRE_LARGE_COMMAND_BYTES_MAX };
 /* Between two attempts to connect, at first, and twice as long each time, up to that. */
 #define PAUSE_FIRST (50 * WIRE_MS)
 #define PAUSE_LAST (500 * WIRE_MS)

@@ -113,6 +113,14 @@ void conductor_answer(struct conductor *self, struct txn_request *request, enum 
     conductor_drop_request(self, request);
 }
 
+/* Answers as the older program would, if it led this partition. */
+void conductor_refuse(struct conductor *self, struct txn_request *request)
+{
+    conductor_answer(self, request,
+                     request->parts.needs_ranges ? WIRE_STATUS_MALFORMED : WIRE_STATUS_WRONG_GROUP,
+                     span_of(NULL, 0));
+}
+
 void conductor_order(struct conductor *self, const struct txn_request *request, struct span command)
 {
     tell_api(self, request == NULL ? 0 : request->tag, true, WIRE_STATUS_OK, command);
@@ -262,7 +270,8 @@ static void begin_request(struct conductor *self, struct txn_request *request)
         conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         return;
     }
-    if (request->reads && !request->looked && look_begin(self, request))
+    if (request->reads && !request->looked && !request->parts.has_ranges &&
+        look_begin(self, request))
         return;
     request->waits = false;
     if (!self->leads)

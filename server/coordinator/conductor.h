@@ -26,8 +26,8 @@
  *
  * A LOOK changes nothing, and usually needs no log: the conductor reads all partitions twice. If no
  * version has changed, all values held at one moment in between. After three comparisons it runs a
- * read-only deal instead, and at once if a key was absent: that key may have come and gone. Such a
- * deal locks all keys, and each participant confirms at END that it held its locks until then.
+ * read-only deal instead, and at once for a range or an absent key: a key may have come and gone.
+ * Such a deal locks all keys, and each participant confirms at END that it held them until then.
  *
  * The conductor splits a call by this replica's newest table (server/coordinator/topology.h). A
  * partition that no longer owns its part refuses it, and the conductor splits the call again. The

@@ -24,9 +24,7 @@
 struct deal *deal_new(struct conductor *self, const struct wire_deal *name, enum deal_phase phase,
                       const struct wire_partitions *parts)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < sizeof parts->bits / sizeof *parts->bits; i++)
-        count += (size_t)__builtin_popcountll(parts->bits[i]);
+    size_t count = wire_partitions_count(parts);
     if (self->deal_count == self->deals_max)
         return NULL;
     struct deal *deal = wire_calloc(1, sizeof *deal + count * sizeof deal->parts[0]);
@@ -132,7 +130,7 @@ static bool try_part(struct conductor *self, struct deal *deal, struct part *par
     return asked;
 }
 
-size_t deal_answers(const struct deal *deal, struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX])
+size_t deal_answers(const struct deal *deal, struct parts_answer answers[PARTS_ANSWERS_MAX])
 {
     for (size_t i = 0; i < deal->part_count; i++) {
         const struct part *part = &deal->parts[i];
@@ -148,7 +146,7 @@ size_t deal_answers(const struct deal *deal, struct parts_answer answers[2 * WIR
  * sends that part in a TRY. */
 static bool decide(struct conductor *self, struct deal *deal)
 {
-    struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX];
+    struct parts_answer answers[PARTS_ANSWERS_MAX];
     struct wire_writer body = {0};
     struct wire_decide decision = {.reign = deal->name.reign, .number = deal->name.number};
     uint32_t own = deal->patient ? WIRE_GROUP_MANAGERS : self->partition;
@@ -174,7 +172,7 @@ static bool decide(struct conductor *self, struct deal *deal)
  * guard failed, which needs no such moment. */
 static void answer_read(struct conductor *self, struct deal *deal)
 {
-    struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX];
+    struct parts_answer answers[PARTS_ANSWERS_MAX];
     wire_writer_clear(&self->inner);
     parts_answer_all(&deal->request->parts, answers, deal_answers(deal, answers), &self->inner);
     conductor_answer(self, deal->request, WIRE_STATUS_OK, wire_writer_span(&self->inner));
@@ -196,8 +194,7 @@ static void conclude(struct conductor *self, struct deal *deal)
     }
     self->busy += busy;
     if (deal->failed) {
-        /* A participant knows no transactions. Answer as an older version does. */
-        conductor_answer(self, deal->request, WIRE_STATUS_WRONG_GROUP, span_of(NULL, 0));
+        conductor_refuse(self, deal->request);
         give_up(deal);
     } else if (!busy && deal->request->reads) {
         if (broken)

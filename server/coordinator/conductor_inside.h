@@ -191,6 +191,8 @@ bool conductor_ask(struct conductor *self, struct rpc *rpc, enum wire_call_kind 
 /* Answers the client, and frees the request. */
 void conductor_answer(struct conductor *self, struct txn_request *request, enum wire_status status,
                       struct span answer);
+/* Likewise, if a participant is too old for the request. */
+void conductor_refuse(struct conductor *self, struct txn_request *request);
 /* Detaches the request from its deal, and schedules the next attempt after a pause. */
 void conductor_try_again(struct conductor *self, struct txn_request *request);
 void conductor_drop_request(struct conductor *self, struct txn_request *request);
@@ -219,7 +221,7 @@ void deal_ordered(struct conductor *self, struct deal *deal, const struct wire_m
 /* Aborts the deal if it is in phase one. May free it. */
 void deal_drop(struct conductor *self, struct deal *deal);
 /* Decodes all votes into `answers`, and returns their number. */
-size_t deal_answers(const struct deal *deal, struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX]);
+size_t deal_answers(const struct deal *deal, struct parts_answer answers[PARTS_ANSWERS_MAX]);
 
 /* --- conductor_wait.c --- */
 /* Returns how long the partition may leave an RPC unanswered before it counts as silent. */

@@ -50,7 +50,7 @@ static int ask_part(struct conductor *self, struct deal *look, struct part *part
 
 static void answer(struct conductor *self, struct deal *look)
 {
-    struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX];
+    struct parts_answer answers[PARTS_ANSWERS_MAX];
     for (size_t i = 0; i < look->part_count; i++) {
         answers[i].partition = look->parts[i].rpc.partition;
         answers[i].items = wire_checked_open(buf_span(look->parts[i].answer), &answers[i].outcome,
@@ -173,8 +173,10 @@ void look_hear(struct conductor *self, struct part *part, const struct client_do
             return;
         }
         conductor_doubt_table(self);
-        conductor_answer(self, look->request, is_old ? WIRE_STATUS_WRONG_GROUP : WIRE_STATUS_BUSY,
-                         span_of(NULL, 0));
+        if (is_old)
+            conductor_refuse(self, look->request);
+        else
+            conductor_answer(self, look->request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         end(self, look);
     } else if (!has_room(self, look, done->result->size)) {
         conductor_answer(self, look->request, WIRE_STATUS_BUSY, span_of(NULL, 0));

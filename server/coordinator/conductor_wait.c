@@ -98,13 +98,17 @@ void wait_ping(struct conductor *self, uint32_t partition)
 }
 
 /* Pings the silent partitions among the owners. Returns true if there is one. */
-static bool ping_silent_owners(struct conductor *self, const uint8_t *owners, size_t count)
+static bool ping_silent_owners(struct conductor *self, const struct wire_partitions *owners)
 {
     bool found = false;
-    for (size_t i = 0; i < count; i++) {
-        if (owners[i] == self->partition || !is_silent(self, owners[i]))
+    size_t left = wire_partitions_count(owners);
+    for (uint32_t i = 0; left > 0; i++) {
+        if (!wire_partitions_has(owners, i))
             continue;
-        wait_ping(self, owners[i]);
+        left--;
+        if (i == self->partition || !is_silent(self, i))
+            continue;
+        wait_ping(self, i);
         found = true;
     }
     return found;
@@ -112,9 +116,7 @@ static bool ping_silent_owners(struct conductor *self, const uint8_t *owners, si
 
 bool wait_for_silent(struct conductor *self, struct txn_request *request)
 {
-    const struct parts *parts = &request->parts;
-    if (!ping_silent_owners(self, parts->guard_owners, parts->check.guard_count) &&
-        !ping_silent_owners(self, parts->effect_owners, parts->check.effect_count))
+    if (!ping_silent_owners(self, &request->parts.all))
         return false;
     if (self->now - request->since >= self->silence)
         give_up_silent(self, request);

@@ -9,13 +9,26 @@
 #include "wire/kv/deal.h"
 #include "wire/base/slots.h"
 
+/* As the owner of a range: each partition that has hash slots gets it (parts_range.h). */
+enum { PARTS_EVERY = WIRE_PARTITION_COUNT_MAX };
+
+/* As struct wire_check, but no larger than it has to be. */
+struct parts_check {
+    size_t guard_count, effect_count;
+    struct wire_guard *guards; /* begins the one allocation of these and the owners */
+    struct wire_effect *effects;
+};
+
 /* A client's call, and the owners of its keys. */
 struct parts {
-    struct buf *body;                           /* the client's; one reference */
-    struct wire_check check;                    /* what it says; points into body */
-    uint8_t guard_owners[WIRE_CHECK_KEYS_MAX];  /* the partition of each guard's key */
-    uint8_t effect_owners[WIRE_CHECK_KEYS_MAX]; /* likewise */
-    struct wire_partitions all;                 /* the partitions that own one of its keys */
+    struct buf *body;           /* the client's; one reference */
+    struct parts_check check;   /* what it says; points into body */
+    bool has_ranges;            /* among its guards and effects */
+    bool needs_ranges;          /* as in struct wire_kv_call */
+    uint16_t *guard_owners;     /* the partition of each guard's key, or PARTS_EVERY */
+    uint16_t *effect_owners;    /* likewise; they follow those of the guards */
+    struct wire_partitions all; /* the partitions that own one of its keys */
+    uint64_t *shares;           /* with PARTS_EVERY: by partition, the hash of its slots */
 };
 
 /* body: a CHECK or LOOK that decodes. Takes a reference. */
@@ -36,6 +49,8 @@ struct parts_answer {
     size_t which;                    /* the guard or effect that failed, as the part counts */
     struct wire_reader items;        /* for each guard, then, if they hold, for each effect */
 };
+
+enum { PARTS_ANSWERS_MAX = WIRE_PARTITION_COUNT_MAX };
 
 /* Scratch for parts_decide. It holds the bytes that `decide` points to. */
 struct parts_room {

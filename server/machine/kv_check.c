@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include "server/machine/kv_range.h"
 #include "server/store/kv_value.h"
 #include "wire/log/feature.h"
 
@@ -26,8 +27,13 @@ static void look(struct kv_store *store, struct span key, struct before *before)
 
 /* --- guards ----------------------------------------------------------------------------------- */
 
-static bool holds(const struct wire_guard *guard, const struct before *before)
+static bool holds(struct kv_store *store, const struct wire_guard *guard, struct before *before)
 {
+    if (guard->kind == WIRE_GUARD_RANGE) {
+        const struct wire_range range = wire_range_of(guard->value);
+        return kv_range_holds(store, &range);
+    }
+    look(store, guard->key, before);
     switch (guard->kind) {
     case WIRE_GUARD_ABSENT:
         return !before->found.is_there;
@@ -44,8 +50,7 @@ static size_t find_broken(struct kv_store *store, const struct wire_check *check
                           struct before *before)
 {
     for (size_t i = 0; i < check->guard_count; i++) {
-        look(store, check->guards[i].key, before);
-        if (!holds(&check->guards[i], before))
+        if (!holds(store, &check->guards[i], before))
             return i;
     }
     return check->guard_count;
@@ -56,12 +61,29 @@ size_t kv_check_broken(struct kv_store *store, const struct wire_check *check)
     return find_broken(store, check, &(struct before){0});
 }
 
+static void add_range_item(struct kv_store *store, struct span value, struct wire_writer *items)
+{
+    const struct wire_range guard = wire_range_of(value);
+    struct wire_writer bytes = {0};
+    if (guard.is_partial) {
+        const struct wire_digest digest = kv_range_digest(store, &guard);
+        wire_digest_encode(&digest, &bytes);
+    }
+    wire_checked_add(items, &(struct wire_item){.has_value = guard.is_partial,
+                                                .value = wire_writer_span(&bytes)});
+    wire_writer_free(&bytes);
+}
+
 /* The failed guard's item has the current value, so a client can retry without reading first. */
 void kv_check_add_guards(struct kv_store *store, const struct wire_check *check, size_t broken,
                          struct wire_writer *items)
 {
     struct before before = {0};
     for (size_t i = 0; i < check->guard_count; i++) {
+        if (check->guards[i].kind == WIRE_GUARD_RANGE) {
+            add_range_item(store, check->guards[i].value, items);
+            continue;
+        }
         look(store, check->guards[i].key, &before);
         struct wire_item item = {.found = before.found.is_there, .version = before.head.version};
         item.life = kv_life_left(before.head.expiry, store->asked_ms);
@@ -120,9 +142,16 @@ static enum wire_check_outcome plan_effect(const struct wire_effect *effect,
     item.version = plan->head.version;
     item.life = kv_life_left(plan->head.expiry, now_ms);
     wire_checked_add(items, &item);
-    return outcome == WIRE_CHECK_HELD && items->size > WIRE_RESULT_BYTES_MAX - 64
-               ? WIRE_CHECK_TOO_LARGE
-               : outcome;
+    return outcome;
+}
+
+static void add_page(struct kv_store *store, struct span value, struct kv_scanned *scanned,
+                     struct kv_check_room *room)
+{
+    const struct wire_range scan = wire_range_of(value);
+    kv_range_scan(store, &scan, scanned, &room->stored);
+    wire_checked_add(&room->items, &(struct wire_item){.has_value = true,
+                                                       .value = wire_writer_span(&room->stored)});
 }
 
 /* before: as of look. */
@@ -131,11 +160,23 @@ static enum wire_check_outcome plan_effects(struct kv_store *store, const struct
                                             struct kv_check_room *room, size_t *which)
 {
     enum wire_check_outcome outcome = WIRE_CHECK_HELD;
+    struct kv_scanned scanned = {0};
+    size_t copied_bytes = 0;
     *which = 0;
     for (size_t i = 0; i < check->effect_count && outcome == WIRE_CHECK_HELD; i++) {
-        look(store, check->effects[i].key, before);
-        outcome = plan_effect(&check->effects[i], before, version, store->asked_ms, &room->plans[i],
-                              &room->items);
+        const struct wire_effect *effect = &check->effects[i];
+        if (effect->kind == WIRE_EFFECT_SCAN) {
+            room->plans[i].writes = false;
+            add_page(store, effect->value, &scanned, room);
+        } else {
+            look(store, effect->key, before);
+            outcome = plan_effect(effect, before, version, store->asked_ms, &room->plans[i],
+                                  &room->items);
+            copied_bytes += effect->kind == WIRE_EFFECT_LIVE ? before->value.size : 0;
+        }
+        if (outcome == WIRE_CHECK_HELD &&
+            (room->items.size > WIRE_RESULT_BYTES_MAX - 64 || copied_bytes > WIRE_COPIED_BYTES_MAX))
+            outcome = WIRE_CHECK_TOO_LARGE;
         *which = outcome == WIRE_CHECK_HELD ? 0 : i;
     }
     return outcome;

@@ -20,7 +20,7 @@ struct kv_plan {
 /* Scratch buffers. */
 struct kv_check_room {
     struct wire_writer items;                  /* the answer's items, until the outcome is known */
-    struct wire_writer stored;                 /* a value with its head */
+    struct wire_writer stored;                 /* a value with its head, or a page */
     struct wire_writer checked;                /* the answer to TRY or DECIDE, likewise */
     struct kv_plan plans[WIRE_CHECK_KEYS_MAX]; /* by effect */
 };

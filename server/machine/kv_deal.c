@@ -1,21 +1,25 @@
 #include "server/machine/kv_deal.h"
 
+#include "server/machine/kv_range.h"
 #include "server/machine/kv_turn.h"
 #include "smr/machine.h"
 #include "smr/applier/session.h"
 #include "wire/kv/kv.h"
 
-bool kv_deal_blocks(const struct kv_deals *deals, const struct wire_check *check)
+bool kv_deal_blocks(struct kv_store *store, const struct wire_check *check)
 {
+    const struct kv_deals *deals = &store->deals;
     bool blocks = false;
     if (deals->kept_count == 0)
         return false;
     for (size_t i = 0; i < check->guard_count && !blocks; i++)
-        blocks = kv_deals_keep(deals, check->guards[i].key, false);
+        blocks = check->guards[i].kind != WIRE_GUARD_RANGE &&
+                 kv_deals_keep(deals, check->guards[i].key, false);
     for (size_t i = 0; i < check->effect_count && !blocks; i++)
-        blocks = kv_deals_keep(deals, check->effects[i].key,
+        blocks = check->effects[i].kind != WIRE_EFFECT_SCAN &&
+                 kv_deals_keep(deals, check->effects[i].key,
                                wire_effect_changes(check->effects[i].kind));
-    return blocks;
+    return blocks || kv_ranges_are_blocked(store, check);
 }
 
 static void answer_found(enum wire_kv_op op, bool found, struct wire_writer *answer)
@@ -61,14 +65,19 @@ static struct span settle_keys(const struct kv_dealing *self)
     struct wire_writer *keys = &self->room->stored;
     wire_writer_clear(keys);
     for (size_t i = 0; i < self->part->guard_count; i++) {
+        if (self->part->guards[i].kind == WIRE_GUARD_RANGE)
+            continue;
         struct kv_prepared_key key = {.key = self->part->guards[i].key};
         key.use = use_of_read(self->store, key.key);
         kv_prepared_add(&key, keys);
     }
     for (size_t i = 0; i < self->part->effect_count; i++) {
+        if (self->part->effects[i].kind == WIRE_EFFECT_SCAN)
+            continue;
         struct kv_prepared_key key = use_of_effect(self, i);
         kv_prepared_add(&key, keys);
     }
+    kv_ranges_lock(self->store, self->part, keys);
     return wire_writer_span(keys);
 }
 
@@ -104,7 +113,7 @@ enum wire_status kv_deal_try(const struct kv_dealing *self, struct span body,
     const struct wire_kv_call call = {.op = WIRE_KV_TRY, .value = body};
     bool is_refused = is_fenced(&self->store->deals, &try.deal) ||
                       (try.patient && kv_turn_is_withdrawn(self->store, &call));
-    if (!is_refused && !self->is_held && !kv_deal_blocks(&self->store->deals, self->part) &&
+    if (!is_refused && !self->is_held && !kv_deal_blocks(self->store, self->part) &&
         !kv_turn_is_behind(self->store, &call, self->part)) {
         said = judge_part(self) ? WIRE_TRIED_YES : WIRE_TRIED_NO;
         struct span keys = said == WIRE_TRIED_YES ? settle_keys(self) : span_of(NULL, 0);
@@ -216,7 +225,7 @@ enum wire_status kv_deal_decide(const struct kv_dealing *self, struct span body,
     if (decide.reign != self->store->deals.reign)
         return WIRE_STATUS_NOT_LEADER;
     if (self->is_held || self->store->deals.open_count == WIRE_DEALS_OPEN_MAX ||
-        kv_deal_blocks(&self->store->deals, self->part))
+        kv_deal_blocks(self->store, self->part))
         return WIRE_STATUS_BUSY;
     struct verdict verdict = answer_client(self, &decide, judge_own(self, &decide), answer);
     if (verdict.outcome != WIRE_CHECK_HELD)

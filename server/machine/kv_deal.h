@@ -6,7 +6,7 @@
 #include "server/machine/kv_check.h"
 
 /* Returns true if a key of the CHECK, LOOK or part is locked against it. */
-bool kv_deal_blocks(const struct kv_deals *deals, const struct wire_check *check);
+bool kv_deal_blocks(struct kv_store *store, const struct wire_check *check);
 
 /* Applies the writes of a prepared part, as a commit does. room: scratch. */
 void kv_deal_write_part(struct kv_store *store, const struct kv_prepared *prepared,

@@ -1,9 +1,8 @@
 #include "server/machine/kv_frees.h"
 
 enum {
-    CHANGE_WEIGHT = 8 * 1024,               /* a record and the page that it changes */
-    COPY_WEIGHT = 2 * WIRE_VALUE_BYTES_MAX, /* a value in memory, and in the pages that save it */
-    FIRST_TTL_BYTES_MAX = 64 * 1024,        /* of values that may get a TTL on a full disk */
+    CHANGE_WEIGHT = 8 * 1024,        /* a record and the page that it changes */
+    FIRST_TTL_BYTES_MAX = 64 * 1024, /* of values that may get a TTL on a full disk */
 };
 
 /* Returns the guard that names the key's old value, or NULL. */
@@ -28,6 +27,7 @@ static bool effect_frees(const struct wire_check *check, const struct wire_effec
 {
     switch (effect->kind) {
     case WIRE_EFFECT_GET:
+    case WIRE_EFFECT_SCAN:
     case WIRE_EFFECT_DELETE:
         return true;
     case WIRE_EFFECT_LIVE:
@@ -64,9 +64,16 @@ size_t kv_copy_count(const struct wire_check *check)
     return count;
 }
 
+size_t kv_copied_bytes(size_t copies)
+{
+    size_t bytes = copies * (size_t)WIRE_VALUE_BYTES_MAX;
+    return bytes < WIRE_COPIED_BYTES_MAX ? bytes : WIRE_COPIED_BYTES_MAX;
+}
+
+/* A copy counts twice: in memory, and in the pages that save it. */
 uint32_t kv_weight(const struct wire_check *check, size_t copies)
 {
-    return (uint32_t)(check->effect_count * CHANGE_WEIGHT + copies * COPY_WEIGHT);
+    return (uint32_t)(check->effect_count * CHANGE_WEIGHT + 2 * kv_copied_bytes(copies));
 }
 
 /* The `value` of a restore's FILL is its whole body, and so bounds its values. */

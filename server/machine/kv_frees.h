@@ -3,6 +3,7 @@
  * these effects:
  *
  *     GET      reads a value
+ *     SCAN     reads a range
  *     DELETE   removes a pair
  *     LIVE     sets a TTL
  *     PUT      sets a TTL, and its value is no longer than the one that a guard names
@@ -25,6 +26,8 @@
 bool kv_frees_room(const struct wire_kv_call *call, const struct wire_check *check);
 /* Returns the number of LIVE effects whose value has an unknown size, as no guard names it. */
 size_t kv_copy_count(const struct wire_check *check);
+/* Returns how many bytes so many of them copy at most. */
+size_t kv_copied_bytes(size_t copies);
 /* Returns the weight (smr/machine.h) of a command that copies so many values. */
 uint32_t kv_weight(const struct wire_check *check, size_t copies);
 /* Returns the size of the largest value that a command carries, or `copied_bytes` if that is more. */

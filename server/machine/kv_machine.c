@@ -9,6 +9,7 @@
 #include "server/machine/kv_news.h"
 #include "server/machine/kv_page.h"
 #include "server/machine/kv_parting.h"
+#include "server/machine/kv_range.h"
 #include "server/machine/kv_reach.h"
 #include "server/store/kv_store.h"
 #include "server/machine/kv_sweep.h"
@@ -58,13 +59,13 @@ static bool has_key(const struct kv_machine *self, struct span key)
 static bool has_keys(const struct kv_machine *self, const struct wire_kv_call *call)
 {
     struct span key;
-    bool ours = true;
+    bool ours = !call->needs_ranges || !wire_kv_has_check(call->op) || kv_ranges_are_owned(&self->store.share, &self->check);
     if (wire_kv_has_one_key(call->op))
         return has_key(self, call->key);
     if (wire_kv_operation(call->op)->form == WIRE_KV_FORM_RANGE)
         return kv_share_is_expected(&self->store.share, call->share);
     for (size_t i = 0; ours && wire_kv_has_check(call->op) && wire_check_key(&self->check, i, &key); i++)
-        ours = has_key(self, key);
+        ours = has_key(self, key) || wire_check_is_range(&self->check, i);
     return ours;
 }
 
@@ -90,7 +91,7 @@ static bool is_held(const struct kv_machine *self, const struct wire_kv_call *ca
     if (!wire_kv_has_check(call->op))
         return call->op == WIRE_KV_FILL;
     for (size_t i = 0; !held && wire_check_key(&self->check, i, &key); i++)
-        held = kv_share_holds(share, key);
+        held = kv_share_holds(share, key) || wire_check_is_range(&self->check, i);
     return held;
 }
 
@@ -107,7 +108,7 @@ static bool is_blocked(struct kv_machine *self, const struct wire_kv_call *call)
         return kv_deals_keep(deals, call->key, !wire_kv_is_read(call->op));
     if (call->op == WIRE_KV_CHECK && kv_check_renews(&self->store, &self->check))
         return kv_deals_will_change(deals, call->key);
-    return wire_kv_has_check(call->op) ? kv_deal_blocks(deals, &self->check) : call->op == WIRE_KV_FILL;
+    return wire_kv_has_check(call->op) ? kv_deal_blocks(&self->store, &self->check) : call->op == WIRE_KV_FILL;
 }
 
 /* --- handlers: pairs ------------------------------------------------------------------------- */
@@ -138,7 +139,7 @@ static bool take_pair(void *context, struct span key, struct span stored)
     struct span value = page->call->keys_only ? span_of(NULL, 0) : kv_value_of(stored);
     if (page->bytes >= WIRE_SCAN_PAGE_BYTES || page->count == WIRE_SCAN_PAGE_COUNT ||
         (page->call->limit != 0 && page->count == page->call->limit) ||
-        (page->stops && span_compare(key, page->stop) >= 0)) {
+        (page->stops && wire_scan_order(page->call->reverse, key, page->stop) >= 0)) {
         page->more = true;
         return false;
     }
@@ -152,12 +153,13 @@ static bool take_pair(void *context, struct span key, struct span stored)
 static enum wire_status run_scan(struct kv_machine *self, const struct request *request)
 {
     const struct wire_kv_call *call = &request->call;
+    const struct wire_bounds bounds = wire_kv_bounds(call);
     struct page page = {.call = call, .pairs = &self->pairs};
     wire_writer_clear(&self->pairs);
     if (self->store.deals.kept_count != 0)
-        page.stops = kv_deals_seek(&self->store.deals, call->key, call->after, call->value, &page.stop);
+        page.stops = kv_deals_seek(&self->store.deals, &bounds, &page.stop);
     if (!self->store.share.owns_none) /* else it would pass over all copies */
-        kv_store_scan(&self->store, call->key, call->after, call->value, take_pair, &page);
+        kv_store_scan(&self->store, &bounds, take_pair, &page);
     if (page.stops && page.count == 0)
         return SMR_NOT_NOW;
     wire_kv_page_begin(request->answer, page.more || page.stops, page.count);
@@ -366,7 +368,8 @@ static uint64_t subject_of(const struct wire_kv_call *call)
     return hash == SMR_SUBJECT_ALL ? hash + 1 : hash;
 }
 
-/* A part that gives so many values a TTL may be too large for a partition without LARGE_PARTS. Such a TRY waits for room. */
+/* A part that gives so many values a TTL may be too large for a partition without LARGE_PARTS. Such a TRY waits for room.
+ * A range may add a lock for each of its keys. */
 static uint64_t wanted_features(const struct wire_kv_call *call, const struct wire_check *part)
 {
     size_t bytes = WIRE_COMMAND_BYTES_MAX;
@@ -374,6 +377,8 @@ static uint64_t wanted_features(const struct wire_kv_call *call, const struct wi
         return WIRE_FEATURE_RENEWALS;
     for (size_t i = 0; call->op == WIRE_KV_TRY && i < part->effect_count; i++)
         bytes += part->effects[i].kind == WIRE_EFFECT_LIVE ? WIRE_VALUE_BYTES_MAX : 0;
+    if (call->op == WIRE_KV_TRY && call->needs_ranges)
+        bytes += WIRE_RANGE_KEYS_MAX * (WIRE_KEY_BYTES_MAX + 16) + WIRE_RESULT_BYTES_MAX;
     return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;
 }
 
@@ -388,12 +393,14 @@ static struct smr_traits kv_describe(struct span body)
     return (struct smr_traits){.kind = operations[call.op].kind,
                                .operation = call.op,
                                .right = wire_right_of_kv(body),
-                               .needs = wire_kv_needs(body),
+                               .needs = wire_kv_needs(body) | (call.needs_ranges ? WIRE_FEATURE_RANGES : 0),
                                .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
-                               .value_bytes = kv_value_bytes(&call, &check, copies * WIRE_VALUE_BYTES_MAX),
+                               .value_bytes = kv_value_bytes(&call, &check, kv_copied_bytes(copies)),
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
+                               .may_starve = call.op == WIRE_KV_LOOK && call.needs_ranges,
+                               .scan_weight = has_check && call.needs_ranges ? kv_ranges_weight(&check) : 0,
                                .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
 }
 
@@ -421,6 +428,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     machine->is_awaited = false;
     if ((wire_kv_needs(body) & ~moment->features) != 0 ||
         wire_kv_call_decode_with(body, &request.call, &machine->check) != WIRE_OK || request.call.op == WIRE_KV_WATCH)
+        return WIRE_STATUS_MALFORMED;
+    if (request.call.needs_ranges && (moment->features & WIRE_FEATURE_RANGES) == 0)
         return WIRE_STATUS_MALFORMED;
     if (machine->store.share.now.phase == WIRE_PHASE_OFFERS)
         kv_move_tend(&machine->store);

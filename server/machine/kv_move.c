@@ -128,7 +128,7 @@ static void note(struct kv_store *store, const struct wire_move *move)
         hold_until(store, move->hold_ms == 0 ? 0 : store->now_ms + move->hold_ms);
 }
 
-/* Returns the oldest prepared part that locks a moving key, or NULL. */
+/* Returns the oldest prepared part that locks a range or a moving key, or NULL. */
 static const struct kv_prepared *find_prepared(const struct kv_store *store)
 {
     const struct kv_prepared *prepared;
@@ -137,7 +137,7 @@ static const struct kv_prepared *find_prepared(const struct kv_store *store)
     {
         struct wire_reader keys = wire_reader_of(prepared->keys);
         while (kv_prepared_next(&keys, &key))
-            if (kv_share_moves(&store->share, key.key))
+            if (kv_prepared_is_range(&key) || kv_share_moves(&store->share, key.key))
                 return prepared;
     }
     return NULL;

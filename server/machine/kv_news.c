@@ -76,7 +76,7 @@ static bool add_change(struct page *page, uint64_t number, bool continues)
  * cut, such as one that gives many large pairs another life. */
 static bool is_full(const struct page *page, bool amid_command)
 {
-    size_t slack = amid_command ? WIRE_COMMAND_BYTES_MAX : 0;
+    size_t slack = amid_command ? WIRE_LARGE_COMMAND_BYTES_MAX : 0;
     return page->answer->size >= (size_t)WIRE_WATCH_PAGE_BYTES + slack;
 }
 

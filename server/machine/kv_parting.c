@@ -10,6 +10,10 @@ static bool would_part(const struct wire_check *check, bool tags)
 {
     struct span first = span_of(NULL, 0);
     struct span key;
+    struct wire_range range;
+    for (size_t i = 0; wire_check_next_range(check, &i, &range);)
+        if (!tags || !wire_bounds_have_one_tag(&range.bounds))
+            return true;
     wire_check_key(check, 0, &first);
     for (size_t i = 1; wire_check_key(check, i, &key); i++)
         if (!span_equal(key, first) && wire_key_slot(key, tags) != wire_key_slot(first, tags))

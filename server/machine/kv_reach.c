@@ -29,7 +29,7 @@ static bool is_apart_as_founded(const struct wire_check *check, struct span firs
     for (size_t i = 1; wire_check_key(check, i, &key); i++)
         if (wire_map_partition(wire_hash_slot(key), partitions) != home)
             return true;
-    return false;
+    return wire_check_has_ranges(check);
 }
 
 /* Returns true if the first key is here and another is not. Without the first key the call goes to
@@ -41,6 +41,10 @@ static bool is_apart(const struct wire_check *check, struct span bytes)
     for (size_t i = 0; wire_check_key(check, i, &key); i++)
         if (!wire_slots_has(&division.owned, wire_key_slot(key, division.tags != 0)))
             return i > 0;
+    struct wire_range range;
+    for (size_t i = 0; wire_check_next_range(check, &i, &range);)
+        if (division.tags == 0 || !wire_bounds_have_one_tag(&range.bounds))
+            return wire_slots_count(&division.owned) < WIRE_HASH_SLOT_COUNT;
     return false;
 }
 

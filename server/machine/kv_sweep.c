@@ -108,7 +108,7 @@ bool kv_sweep_run(struct kv_sweep *self, struct kv_store *store, struct span key
     while (wire_kv_sweep_next(&in, &key)) {
         struct kv_found found = kv_store_find(store, key, true);
         bool has_expired =
-            found.bytes > 0 && !found.is_there && !kv_deals_keep(&store->deals, key, true);
+            found.bytes > 0 && !found.is_there && !kv_deals_name_key(&store->deals, key);
         has_expired = has_expired && !kv_share_spares(&store->share, key);
         if (has_expired)
             kv_store_replace(store, &found, key, span_of(NULL, 0));

@@ -1,6 +1,7 @@
 #include "server/machine/kv_turn.h"
 
 #include "wire/base/hash.h"
+#include "wire/log/feature.h"
 
 uint64_t kv_turn_id(const struct wire_kv_call *call)
 {
@@ -27,6 +28,10 @@ static void request_of(const struct wire_kv_call *call, const struct wire_check 
     for (size_t i = 0; i < check->effect_count; i++)
         kv_lock_request_add(request, check->effects[i].key,
                             wire_effect_changes(check->effects[i].kind));
+    struct wire_range range;
+    for (size_t i = 0; wire_check_next_range(check, &i, &range);)
+        kv_lock_request_add_range(request, (struct kv_interval){range.bounds.from, range.bounds.to},
+                                  false);
 }
 
 static bool waits_for(const struct kv_lock_request *request, const struct kv_prepared *prepared)
@@ -36,6 +41,9 @@ static bool waits_for(const struct kv_lock_request *request, const struct kv_pre
     struct kv_lock_request one;
     while (kv_prepared_next(&keys, &key)) {
         one.count = 0;
+        one.intervals = (struct kv_lock_intervals){0};
+        if (kv_prepared_is_range(&key))
+            kv_lock_request_add_range(&one, (struct kv_interval){key.key, key.value}, false);
         kv_lock_request_add(&one, key.key, key.use != KV_USE_READS);
         if (kv_lock_requests_collide(request, &one))
             return true;
@@ -75,6 +83,8 @@ void kv_turn_note(struct kv_store *store, const struct wire_kv_call *call,
     struct kv_lock_request request;
     if (status == SMR_NOT_NOW && takes_a_place(call)) {
         request_of(call, check, &request);
+        if ((store->features & WIRE_FEATURE_RANGES) == 0)
+            request.intervals = (struct kv_lock_intervals){0};
         kv_lock_queue_join(queue, &request, store->now_ms);
     } else if (queue->count != 0 && takes_a_place(call)) {
         store->deals.turns += kv_lock_queue_leave(queue, kv_turn_id(call));
@@ -113,11 +123,22 @@ bool kv_turn_is_withdrawn(const struct kv_store *store, const struct wire_kv_cal
     return own != NULL && own->request.count == 0;
 }
 
+/* Clients repeat a read each second. Behind a stuck lock, these repeats would fill the log. */
+static bool is_stuck_read(const struct kv_store *store, const struct wire_kv_call *call,
+                          const struct wire_check *check)
+{
+    struct kv_lock_request request;
+    if (!wire_kv_is_read(call->op))
+        return false;
+    request_of(call, check, &request);
+    return is_stuck(store, &request);
+}
+
 bool kv_turn_waits(const struct kv_store *store, const struct wire_kv_call *call,
                    const struct wire_check *check, bool is_blocked)
 {
     const struct kv_lock_queue *queue = &store->deals.lock_queue;
-    if (!takes_a_place(call))
+    if (!takes_a_place(call) || (is_blocked && is_stuck_read(store, call, check)))
         return is_blocked;
     const struct kv_waiter *own = kv_lock_queue_find(queue, kv_turn_id(call));
     bool needs_place = own == NULL ? queue->count < WIRE_DEALS_LINE_MAX

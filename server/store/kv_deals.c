@@ -47,6 +47,9 @@ static struct kv_prepared_use *find_use(const struct kv_deals *self, struct span
 
 bool kv_deals_is_kept(const struct kv_deals *self, struct span key, bool changes)
 {
+    for (size_t i = 0; changes && i < self->range_count; i++)
+        if (wire_bounds_have(&self->ranges[i], key))
+            return true;
     const struct kv_prepared_use *use = find_use(self, key);
     return use != NULL && (changes || use->alone > 0);
 }
@@ -57,18 +60,40 @@ bool kv_deals_will_change(const struct kv_deals *self, struct span key)
     return use != NULL && use->writes > 0;
 }
 
-bool kv_deals_seek(const struct kv_deals *self, struct span from, bool after, struct span to,
-                   struct span *key)
+bool kv_deals_name_key(const struct kv_deals *self, struct span key)
 {
-    struct kv_prepared_use probe = {.key = from};
+    return find_use(self, key) != NULL;
+}
+
+bool kv_deals_seek(const struct kv_deals *self, const struct wire_bounds *bounds, struct span *key)
+{
+    struct kv_prepared_use probe = {.key = bounds->from};
     struct kv_prepared_use *use =
         RB_NFIND(kv_prepared_uses, (struct kv_prepared_uses *)&self->uses, &probe);
-    while (use != NULL && (use->alone == 0 || (after && span_equal(use->key, from))))
-        use = RB_NEXT(kv_prepared_uses, NULL, use);
-    if (use == NULL || span_compare(use->key, to) > 0)
-        return false;
-    *key = use->key;
-    return true;
+    bool found = false;
+    for (; use != NULL && span_compare(use->key, bounds->to) <= 0 && (!found || bounds->reverse);
+         use = RB_NEXT(kv_prepared_uses, NULL, use)) {
+        if (use->alone == 0 || !wire_bounds_have(bounds, use->key))
+            continue;
+        *key = use->key;
+        found = true;
+    }
+    return found;
+}
+
+static void add_range(struct kv_deals *self, const struct kv_prepared_key *key)
+{
+    self->ranges = wire_realloc(self->ranges, (self->range_count + 1) * sizeof *self->ranges);
+    self->ranges[self->range_count++] = (struct wire_bounds){.from = key->key, .to = key->value};
+}
+
+static void drop_range(struct kv_deals *self, const struct kv_prepared_key *key)
+{
+    size_t at = 0;
+    while (at < self->range_count && self->ranges[at].from.data != key->key.data)
+        at++;
+    assert(at < self->range_count);
+    self->ranges[at] = self->ranges[--self->range_count];
 }
 
 static void add_use(struct kv_deals *self, const struct kv_prepared_key *key)
@@ -146,7 +171,7 @@ void kv_deals_put(struct kv_deals *self, const struct wire_deal *deal, uint64_t 
     self->kept_bytes += keys.size;
     struct wire_reader in = wire_reader_of(part->keys);
     while (kv_prepared_next(&in, &key))
-        add_use(self, &key);
+        (kv_prepared_is_range(&key) ? add_range : add_use)(self, &key);
 }
 
 struct kv_prepared *kv_deals_find(const struct kv_deals *self, const struct wire_deal *deal)
@@ -163,7 +188,7 @@ static void drop_uses(struct kv_deals *self, const struct kv_prepared *part)
     struct kv_prepared_key key;
     struct wire_reader in = wire_reader_of(part->keys);
     while (kv_prepared_next(&in, &key))
-        drop_use(self, &key);
+        (kv_prepared_is_range(&key) ? drop_range : drop_use)(self, &key);
 }
 
 void kv_deals_end(struct kv_deals *self, struct kv_prepared *part)
@@ -225,6 +250,7 @@ void kv_deals_clear(struct kv_deals *self)
         next = TAILQ_NEXT(open, link);
         free(open);
     }
+    free(self->ranges);
     kv_lock_queue_clear(&self->lock_queue);
     kv_deals_init(self);
     self->turns = turns;
@@ -232,7 +258,7 @@ void kv_deals_clear(struct kv_deals *self)
 
 /* --- figures ---------------------------------------------------------------------------------- */
 
-/* A key that a part both guards and changes counts once. */
+/* A key that a part both guards and changes counts once. Counts at most 128. */
 static size_t count_keys(const struct kv_prepared *part)
 {
     struct wire_reader in = wire_reader_of(part->keys);
@@ -321,7 +347,7 @@ static void decode_prepared(struct kv_deals *self, struct wire_reader *in)
     wire_read_array_of(in, PREPARED_VALUES);
     struct wire_deal deal = wire_deal_read(in);
     uint64_t since_ms = wire_read_uint(in, UINT64_MAX);
-    struct span keys = wire_read_bin(in, (size_t)WIRE_PART_BYTES_MAX);
+    struct span keys = wire_read_bin(in, (size_t)WIRE_DEALS_KEPT_BYTES_MAX + WIRE_PART_BYTES_MAX);
     struct wire_reader all = wire_reader_of(keys);
     while (kv_prepared_next(&all, &key))
         continue;

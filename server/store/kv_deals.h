@@ -17,6 +17,8 @@
  *     before END. A key that it only reads gets a shared lock, unless the pair has an expiry. Then
  *     the lock is exclusive, too, or a reader might find the pair expired before the commit of a
  *     transaction that found it present. A renewal passes such a lock while the pair is there.
+ *   - A range that a transaction reads gets a shared lock, which also covers the keys that do not
+ *     exist. Its pairs with an expiry get the exclusive lock of the rule above.
  *   - TRY fixes what END writes: values, sums and versions. Only a TTL counts from END.
  *   - A transaction leaves `open` only when all participants have ended it. A participant that
  *     asked for the decision after that would take it for aborted.
@@ -44,10 +46,15 @@ enum kv_use {
 struct kv_prepared_key {
     enum kv_use use;     /* the lock, and the change */
     struct span key;     /* the locked key */
-    struct span value;   /* of WRITES */
+    struct span value;   /* of WRITES; of READS, if it has bytes: the lock extends to this key */
     struct kv_head head; /* of WRITES: the version, and an expiry that is fixed already */
     uint64_t life;       /* of WRITES: TTL in milliseconds, from END on; 0: head.expiry counts */
 };
+
+static inline bool kv_prepared_is_range(const struct kv_prepared_key *key)
+{
+    return key->use == KV_USE_READS && key->value.size > 0;
+}
 
 /* This partition's prepared part of a transaction. */
 struct kv_prepared {
@@ -70,13 +77,15 @@ RB_HEAD(kv_prepared_uses, kv_prepared_use);
 
 /* Initialise with kv_deals_init. */
 struct kv_deals {
-    uint64_t reign;                  /* coordinator's epoch; 0: no leader has begun one */
-    TAILQ_HEAD(, kv_open) open;      /* committed here, not ended everywhere */
-    size_t open_count;               /* how many */
-    TAILQ_HEAD(, kv_prepared) kept;  /* prepared parts */
-    size_t kept_count;               /* how many */
-    size_t kept_bytes;               /* of their keys and values */
-    struct kv_prepared_uses uses;    /* the lock table, by key */
+    uint64_t reign;                 /* coordinator's epoch; 0: no leader has begun one */
+    TAILQ_HEAD(, kv_open) open;     /* committed here, not ended everywhere */
+    size_t open_count;              /* how many */
+    TAILQ_HEAD(, kv_prepared) kept; /* prepared parts */
+    size_t kept_count;              /* how many */
+    size_t kept_bytes;              /* of their keys and values */
+    struct kv_prepared_uses uses;   /* the lock table, by key */
+    struct wire_bounds *ranges; /* the locks on ranges, in no order; they point into the parts */
+    size_t range_count;         /* how many */
     struct kv_lock_queue lock_queue; /* commands that wait for locks */
     struct wire_fences fences;       /* coordinators whose TRYs are refused */
     bool has_fences;                 /* some fence is not 0 */
@@ -97,10 +106,10 @@ static inline bool kv_deals_keep(const struct kv_deals *self, struct span key, b
 }
 /* Returns true if a prepared part writes or removes the key. */
 bool kv_deals_will_change(const struct kv_deals *self, struct span key);
-/* Finds the first exclusively locked key from `from` (excluded if `after`) up to `to`. Returns
- * false if there is none. */
-bool kv_deals_seek(const struct kv_deals *self, struct span from, bool after, struct span to,
-                   struct span *key);
+/* Returns true if the key has a lock of its own, and not just one of a range around it. */
+bool kv_deals_name_key(const struct kv_deals *self, struct span key);
+/* Finds the first exclusively locked key that a scan meets. Returns false if there is none. */
+bool kv_deals_seek(const struct kv_deals *self, const struct wire_bounds *bounds, struct span *key);
 
 /* --- prepared parts --------------------------------------------------------------------------- */
 

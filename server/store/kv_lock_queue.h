@@ -14,7 +14,8 @@
  *     the TRY is answered BUSY when it is proposed again.
  *
  * The queue knows commands and keys by their hashes. A collision makes a command wait without need
- * or lose its entry, and nothing worse. One thread, the applier's. */
+ * or lose its entry, and nothing worse. A hash cannot be compared with a range, so an entry also has
+ * the intervals in which its keys and its ranges lie. They, too, can only make a command wait. One thread, the applier's. */
 #ifndef MADKV_SERVER_KV_LOCK_QUEUE_H
 #define MADKV_SERVER_KV_LOCK_QUEUE_H
 
@@ -27,17 +28,32 @@ enum {
     KV_LOCK_QUEUE_LAPSE_MS = 2000, /* ... since its entry lapses after this one */
 };
 
+enum { KV_LOCK_QUEUE_KEYS_MAX = 2 * WIRE_SMALL_CHECK_KEYS_MAX }; /* further keys count as ranges */
+
+/* The keys from <= key <= to. Zero-initialised: none. */
+struct kv_interval {
+    struct span from, to;
+};
+
+/* Index 0 is for reads, and 1 for writes. */
+struct kv_lock_intervals {
+    struct kv_interval ranges[2]; /* around all ranges of a request */
+    struct kv_interval all[2];    /* around those and its keys */
+};
+
 /* The keys that a command needs. Zero-initialised: none. */
 struct kv_lock_request {
-    uint64_t id;                            /* hash of the command */
-    size_t count;                           /* of its keys */
-    uint64_t keys[2 * WIRE_CHECK_KEYS_MAX]; /* hashes, ascending; the lowest bit marks a write */
+    uint64_t id;                           /* hash of the command */
+    size_t count;                          /* of its keys */
+    uint64_t keys[KV_LOCK_QUEUE_KEYS_MAX]; /* hashes, ascending; the lowest bit marks a write */
+    struct kv_lock_intervals intervals;    /* in the queue: none before the feature RANGES */
 };
 
 struct kv_waiter {
     TAILQ_ENTRY(kv_waiter) link;    /* oldest first */
     uint64_t asked_ms;              /* log time when it was last blocked */
     struct kv_lock_request request; /* what it waits for */
+    struct buf *intervals; /* encoded; those of the request point into it; NULL: it has none */
 };
 
 /* Initialise with kv_lock_queue_init. */
@@ -48,7 +64,9 @@ struct kv_lock_queue {
 };
 
 void kv_lock_request_add(struct kv_lock_request *self, struct span key, bool changes);
-/* Returns true if the requests share a key that at least one of them writes. */
+void kv_lock_request_add_range(struct kv_lock_request *self, struct kv_interval range,
+                               bool changes);
+/* Returns true if the requests may share a key that at least one of them writes. */
 bool kv_lock_requests_collide(const struct kv_lock_request *a, const struct kv_lock_request *b);
 
 void kv_lock_queue_init(struct kv_lock_queue *self);

@@ -206,6 +206,7 @@ uint64_t kv_store_digest(const struct kv_store *self)
 struct changes {
     const struct kv_record *active; /* next of each; NULL: at the end */
     const struct kv_record *frozen;
+    bool reverse;                   /* the keys descend */
 };
 
 static const struct kv_record *peek(const struct changes *changes)
@@ -214,17 +215,17 @@ static const struct kv_record *peek(const struct changes *changes)
         return changes->active;
     if (changes->active == NULL)
         return changes->frozen;
-    return span_compare(changes->active->key, changes->frozen->key) <= 0 ? changes->active
-                                                                         : changes->frozen;
+    int order = wire_scan_order(changes->reverse, changes->active->key, changes->frozen->key);
+    return order <= 0 ? changes->active : changes->frozen;
 }
 
 static void step(struct changes *changes)
 {
     struct span key = peek(changes)->key;
     if (changes->frozen != NULL && span_equal(changes->frozen->key, key))
-        changes->frozen = kv_tree_next(changes->frozen);
+        changes->frozen = (changes->reverse ? kv_tree_previous : kv_tree_next)(changes->frozen);
     if (changes->active != NULL && span_equal(changes->active->key, key))
-        changes->active = kv_tree_next(changes->active);
+        changes->active = (changes->reverse ? kv_tree_previous : kv_tree_next)(changes->active);
 }
 
 /* The three levels while a scan goes over them. */
@@ -241,7 +242,7 @@ struct merge {
 /* Asked of removed pairs, too: there may be many behind the range. */
 static bool is_past(const struct merge *merge, struct span key)
 {
-    return merge->to.size > 0 && span_compare(key, merge->to) > 0;
+    return merge->to.size > 0 && wire_scan_order(merge->changes.reverse, key, merge->to) > 0;
 }
 
 static void hand_on(struct merge *merge, struct span key, struct span value)
@@ -252,12 +253,12 @@ static void hand_on(struct merge *merge, struct span key, struct span value)
         merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
 }
 
-/* Visits the changes with keys below `limit`, or all of them. */
+/* Visits the changes with keys before `limit`, or all of them. */
 static void visit_changes(struct merge *merge, const struct span *limit)
 {
     const struct kv_record *change = peek(&merge->changes);
     while (!merge->enough && change != NULL &&
-           (limit == NULL || span_compare(change->key, *limit) < 0)) {
+           (limit == NULL || wire_scan_order(merge->changes.reverse, change->key, *limit) < 0)) {
         if (is_past(merge, change->key))
             merge->enough = true;
         else if (change->value.size > 0)
@@ -269,7 +270,7 @@ static void visit_changes(struct merge *merge, const struct span *limit)
     }
 }
 
-/* Visits the changes below a key of the base. Returns true if a change replaces that key's value, and the scan goes on. */
+/* Visits the changes before a key of the base. Returns true if a change replaces that key's value, and the scan goes on. */
 static bool is_overlaid(void *context, struct span key)
 {
     struct merge *merge = context;
@@ -296,21 +297,24 @@ static bool visit_base(void *context, struct span key, struct span value)
 static void scan(struct merge *merge, struct span from, bool after)
 {
     const struct kv_store *self = merge->store;
-    merge->changes.active = kv_tree_seek(&self->active, from, after);
+    const bool reverse = merge->changes.reverse;
+    merge->changes.active = (reverse ? kv_tree_seek_back : kv_tree_seek)(&self->active, from, after);
     if (self->is_frozen)
-        merge->changes.frozen = kv_tree_seek(&self->frozen, from, after);
-    if (self->base != NULL && self->base->ops->scan_except != NULL)
+        merge->changes.frozen = (reverse ? kv_tree_seek_back : kv_tree_seek)(&self->frozen, from, after);
+    if (self->base != NULL && reverse)
+        self->base->ops->scan_reverse(self->base->self, from, after, is_overlaid, visit_plain, merge);
+    else if (self->base != NULL && self->base->ops->scan_except != NULL)
         self->base->ops->scan_except(self->base->self, from, after, is_overlaid, visit_plain, merge);
     else if (self->base != NULL)
         self->base->ops->scan(self->base->self, from, after, visit_base, merge);
     visit_changes(merge, NULL);
 }
 
-void kv_store_scan(struct kv_store *self, struct span from, bool after, struct span to,
-                   smr_base_visit *visit, void *context)
+void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context)
 {
-    struct merge merge = {.store = self, .to = to, .visit = visit, .context = context};
-    scan(&merge, from, after);
+    struct merge merge = {.store = self, .changes.reverse = bounds->reverse, .visit = visit, .context = context};
+    merge.to = bounds->reverse ? bounds->from : bounds->to;
+    scan(&merge, wire_bounds_start(bounds), bounds->after);
 }
 
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
@@ -506,7 +510,7 @@ bool kv_store_restore(struct kv_store *self, struct span part)
     return kv_share_decode(&self->share, read.share) && kv_deals_decode(&self->deals, read.deals);
 }
 
-/* Those programs know no fences, no renewal of copies, and a share only after a move. */
+/* Those programs know no fences, no renewal of copies, no ranges in the lock queue, and a share only after a move. */
 void kv_store_for_backups(struct span part, struct wire_writer *out)
 {
     struct part read;
@@ -514,6 +518,7 @@ void kv_store_for_backups(struct span part, struct wire_writer *out)
     kv_store_init(store, NULL);
     if (read_part(part, &read) && read.deals.size > 0 && kv_store_restore(store, part)) {
         store->deals.has_fences = store->share.now.bookmark.is_renewing = false;
+        kv_lock_queue_clear(&store->deals.lock_queue);
         store->share.now.id += store->share.now.id == 0;
         wire_write_raw(out, span_of(part.data, read.head_bytes));
         if (read.share.size > 0)

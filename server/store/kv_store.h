@@ -105,11 +105,9 @@ bool kv_store_get(struct kv_store *self, struct span key, struct span *value);
 struct span kv_store_stored(struct kv_store *self, struct span key);
 /* Copies both. A value of no bytes removes the key. */
 void kv_store_set(struct kv_store *self, struct span key, struct span value);
-/* Visits the pairs from `from` (without it, if `after`) up to `to` (no bytes: to the end) in byte order until visit
- * says false. */
-void kv_store_scan(struct kv_store *self, struct span from, bool after, struct span to,
-                   smr_base_visit *visit, void *context);
-/* Likewise, but with the pairs that have expired, and foreign ones. */
+/* Visits the pairs within the bounds until visit says false. In ascending order, a `to` without bytes means the end. */
+void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
+/* Likewise in ascending order, but with the pairs that have expired, and foreign ones. */
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
 /* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */

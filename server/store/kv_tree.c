@@ -118,6 +118,17 @@ const struct kv_record *kv_tree_next(const struct kv_record *record)
     return RB_NEXT(kv_tree_root, NULL, (struct kv_record *)record);
 }
 
+const struct kv_record *kv_tree_seek_back(const struct kv_tree *self, struct span key, bool after)
+{
+    const struct kv_record *higher = kv_tree_seek(self, key, !after);
+    return higher != NULL ? kv_tree_previous(higher) : RB_MAX(kv_tree_root, root_of(self));
+}
+
+const struct kv_record *kv_tree_previous(const struct kv_record *record)
+{
+    return RB_PREV(kv_tree_root, NULL, (struct kv_record *)record);
+}
+
 void kv_tree_set(struct kv_tree *self, struct span key, struct span value)
 {
     kv_tree_put(self, find(self, key), key, value);

@@ -45,6 +45,9 @@ const struct kv_record *kv_tree_find(const struct kv_tree *self, struct span key
 const struct kv_record *kv_tree_seek(const struct kv_tree *self, struct span key, bool after);
 /* The record behind this one. */
 const struct kv_record *kv_tree_next(const struct kv_record *record);
+/* The same two for descending keys. */
+const struct kv_record *kv_tree_seek_back(const struct kv_tree *self, struct span key, bool after);
+const struct kv_record *kv_tree_previous(const struct kv_record *record);
 
 /* Copies both spans, which must not point into this map. */
 void kv_tree_set(struct kv_tree *self, struct span key, struct span value);

@@ -48,7 +48,8 @@ bool api_means_us(const struct api *self, const struct wire_message *m)
 static bool fits_batch(const struct wire_message *m)
 {
     return m->request.kind < WIRE_CALL_KINDS && m->request.number <= WIRE_CALL_NUMBER_MAX &&
-           m->request.lowest <= WIRE_CALL_NUMBER_MAX && m->payload->size <= WIRE_COMMAND_BYTES_MAX;
+           m->request.lowest <= WIRE_CALL_NUMBER_MAX &&
+           m->payload->size <= WIRE_LARGE_COMMAND_BYTES_MAX;
 }
 
 /* Cross-group calls have their own quota of entries and bytes, so blocked calls cannot crowd out
@@ -126,7 +127,7 @@ static struct wire_message *submit(struct api *self, wire_time now,
     s->submit.tag = command->tag;
     s->submit.at = (uint64_t)now;
     s->submit.frees = command->kind != WIRE_CALL_WRITE || (traits->frees_room && !traits->copies);
-    s->submit.weight = traits->weight;
+    s->submit.weight = traits->weight + traits->scan_weight;
     s->submit.value_bytes = traits->value_bytes;
     s->payload = wire_writer_take(&self->scratch);
     struct call *call = traits->copies ? api_find_call(self, command->tag) : NULL;

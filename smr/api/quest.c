@@ -31,7 +31,7 @@ static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)
 /* Returns the features that the leader puts in use although no call needs them. */
 static uint64_t missing(const struct smr_quest *self)
 {
-    uint64_t goal = self->is_founding ? WIRE_FEATURES_FORMAT_8 : WIRE_FEATURES_FORMAT_6;
+    uint64_t goal = self->is_founding ? WIRE_FEATURES_FOUNDED : WIRE_FEATURES_FORMAT_6;
     return goal & self->known & ~self->used;
 }
 

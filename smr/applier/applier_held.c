@@ -5,19 +5,27 @@
  *     apply it. If that replica has stopped leading, its clients were told so and have gone to the
  *     next leader.
  *   - A read waits in the list of applier_reads.c. It runs again as soon as the machine releases
- *     something, even amid a batch, since the next command may block it again. */
+ *     something, even amid a batch, since the next command may block it again. If the read may
+ *     starve, the leader orders it after a few tries, and it then waits as a command does. */
 #include "smr/applier/applier_state.h"
 
-void applier_hold(struct applier *self, const struct wire_command *command)
+/* The caller owns the body. */
+static struct smr_call call_of(struct applier *self, const struct wire_command *command)
 {
-    const struct smr_machine_ops *ops = self->machine.ops;
-    struct smr_traits traits = ops->describe(command->body);
-    struct smr_call call = {.tag = command->tag, .since = self->now, .weight = traits.weight};
+    struct smr_traits traits = self->machine.ops->describe(command->body);
+    struct smr_call call = {.tag = command->tag, .since = self->now};
     wire_writer_clear(&self->answer);
     wire_command_encode(command, &self->answer);
     call.body = wire_writer_take(&self->answer);
+    call.weight = traits.weight + traits.scan_weight;
     call.frees = smr_passes_full_disk(command->kind, &traits);
     call.value_bytes = traits.value_bytes;
+    return call;
+}
+
+void applier_hold(struct applier *self, const struct wire_command *command)
+{
+    struct smr_call call = call_of(self, command);
     smr_calls_push(&self->held, &call);
     buf_unref(&call.body);
     self->counters.commands_held++;
@@ -62,6 +70,19 @@ static struct wire_message *order_again(struct applier *self, const struct smr_c
     return m;
 }
 
+bool applier_order_read(struct applier *self, const struct waiting_read *read, struct smr_out *out)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    const struct wire_command command = {
+        .kind = WIRE_CALL_READ, .tag = read->tag, .body = buf_span(read->body)};
+    if (!ops->describe(command.body).may_starve || ops->waits(self->machine.self, command.body))
+        return false;
+    struct smr_call call = call_of(self, &command);
+    order_again(self, &call, out);
+    buf_unref(&call.body);
+    return true;
+}
+
 void applier_receive_appeal(struct applier *self, const struct wire_message *message,
                             struct smr_out *out)
 {
@@ -76,7 +97,7 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
     const struct smr_call call = {.tag = message->submit.tag,
                                   .body = message->payload,
                                   .frees = traits.frees_room && copies.are_little,
-                                  .weight = traits.weight,
+                                  .weight = traits.weight + traits.scan_weight,
                                   .value_bytes = copies.value_bytes};
     order_again(self, &call, out)->submit.hedge = message->submit.hedge;
 }

@@ -3,6 +3,8 @@
 
 #include "wire/base/buf.h"
 
+enum { TRIES_BEFORE_LOG = 8 }; /* see applier_order_read */
+
 /* Returns true if the state has slots from a later leader. The proposer allowed the read while it
  * led, with an index no lower than its first slot, so a foreign slot past that index is a later
  * leader's. That leader's own state may not show the slot yet, and a client that read here and then
@@ -41,10 +43,11 @@ static bool put_off(struct applier *self, struct waiting_read *read, struct smr_
 {
     self->counters.reads_put_off++;
     read->after = self->applied + 1;
-    read->was_put_off = true;
+    read->tries++;
     if (read->follows)
         applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);
-    return read->follows;
+    return read->follows ||
+           (read->tries % TRIES_BEFORE_LOG == 0 && applier_order_read(self, read, out));
 }
 
 /* Returns false if the read has to wait. */
@@ -59,7 +62,7 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
         return true;
     }
     /* Its time is no earlier than the slots that it has to see. Once it was put off, its time stands. */
-    if (!read->was_put_off && read->time_ms < self->log_time_ms)
+    if (read->tries == 0 && read->time_ms < self->log_time_ms)
         read->time_ms = self->log_time_ms;
     wire_writer_clear(&self->answer);
     enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,

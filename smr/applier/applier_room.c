@@ -17,8 +17,6 @@
 #define IN_FLIGHT_BYTES ((uint64_t)WIRE_WINDOW_BYTES)
 /* While a view is open on a full disk, a checkpoint waits for so much of the log. */
 #define VIEWED_LOG_BYTES ((size_t)1024 * 1024)
-#define COPY_BYTES_MAX                                                                             \
-    ((uint64_t)WIRE_CHECK_KEYS_MAX * (uint64_t)WIRE_VALUE_BYTES_MAX) /* of one command */
 #define COPY_SHARE 4 /* of the spare room, that one command may copy */
 #define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
 /* Bounds of the time that a checkpoint is expected to take. */
@@ -111,9 +109,9 @@ static uint64_t checkpoint_bytes(const struct applier *self)
 static uint64_t limit_of_copies(uint64_t spare_bytes)
 {
     uint64_t limit = (uint64_t)WIRE_VALUE_BYTES_MAX;
-    while (limit < COPY_BYTES_MAX && 2 * limit <= spare_bytes / COPY_SHARE)
+    while (limit < WIRE_COPIED_BYTES_MAX && 2 * limit <= spare_bytes / COPY_SHARE)
         limit *= 2;
-    return limit < COPY_BYTES_MAX ? limit + SMR_BASE_VALUE_HEAD_BYTES : 0;
+    return limit < WIRE_COPIED_BYTES_MAX ? limit + SMR_BASE_VALUE_HEAD_BYTES : 0;
 }
 
 struct applier_limit applier_limit_of(const struct applier *self)

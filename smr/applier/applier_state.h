@@ -17,7 +17,7 @@ struct waiting_read {
     wire_slot index;  /* answered once this is applied, ... */
     wire_slot after;  /* ... and this one, which is later if the machine has put it off */
     uint64_t until;   /* as in READ_AT */
-    bool was_put_off; /* the machine has said "not now" at least once */
+    uint64_t tries;   /* how often the machine has said "not now" */
     bool follows;     /* as in READ_AT: this replica does not lead */
     uint64_t time_ms; /* log time when it came, as in smr_machine_ops.query */
     struct buf *body; /* the query */
@@ -296,6 +296,8 @@ void applier_drop(struct applier *self, const struct wire_command *command);
 void applier_take_turn(struct applier *self, struct smr_out *out);
 /* Call after each batch. Orders again the held commands that may go on. */
 void applier_order_held(struct applier *self, struct smr_out *out);
+/* Sends a blocked read through the log if that gets it a turn, and then returns true. */
+bool applier_order_read(struct applier *self, const struct waiting_read *read, struct smr_out *out);
 
 /* --- applier_watch.c: queries that wait for a change ------------------------------------------ */
 

@@ -109,6 +109,19 @@ static void memory_scan(void *self, struct span from, bool after, smr_base_visit
     }
 }
 
+static void memory_scan_reverse(void *self, struct span from, bool after, smr_base_skip *skip, smr_base_visit *visit,
+                                void *context)
+{
+    struct memory_base *base = self;
+    for (size_t i = seek(&base->pairs, from, !after); i-- > 0;) {
+        const struct pair *pair = &base->pairs.at[i];
+        const struct span key = buf_span(pair->key);
+        *base->lost |= pair->damaged || pair->hidden;
+        if (pair->damaged || pair->hidden || !(skip(context, key) || visit(context, key, buf_span(pair->value))))
+            return;
+    }
+}
+
 static struct buf *memory_image(void *self)
 {
     struct memory_base *base = self;
@@ -318,6 +331,7 @@ static const struct smr_base_ops memory_ops = {
     .get = memory_get,
     .weigh = memory_weigh,
     .scan = memory_scan,
+    .scan_reverse = memory_scan_reverse,
     .image = memory_image,
     .begin = memory_begin,
     .put = memory_put,

@@ -57,9 +57,9 @@ def test_transaction_from_stdin_is_done_whole_or_not_at_all(place):
     with place.cluster(1, 2, 1) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
         calls(flags, "PUT stock 5\nPUT g 1\nPUT h a\\x20b\n")
-        for text, word in ((order, "expected commit"), (order + "commit\nget h\n", "line 9"), ("scan a b\n", "line 1"),
+        for text, word in ((order, "expected commit"), (order + "commit\nget h\n", "line 9"), ("swap a b\n", "line 1"),
                            ("if value k\n", "expected if absent"), ("put k 'v\n", "not closed"),
-                           ("delete --prefix s\n", "single keys"), ("get k\n" * 65, "at most 64"),
+                           ("delete --prefix s\n", "single keys"), ("get k\n" * 1025, "at most 1024"),
                            ("commit\n", "neither"),
                            ("put k 1\nput k 2\ncommit", "at most once"), ("put k v --ttl -1\n", "--ttl takes")):
             client(flags, "txn", stdin=text).refused(EXIT_USAGE, word)

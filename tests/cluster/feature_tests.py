@@ -17,7 +17,7 @@ from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require, wait_level, wait_until
 
 FORMAT_6_FEATURES = 0xff   # WIRE_FEATURES_FORMAT_6
-FORMAT_8_FEATURES = 0x15ff   # WIRE_FEATURES_FORMAT_8
+FOUNDED_FEATURES = 0x8015ff   # WIRE_FEATURES_FOUNDED
 NOTES_FEATURE = 1 << 16   # the managers use it from the first backup on
 
 
@@ -54,7 +54,7 @@ def test_new_cluster_has_all_features_though_a_replica_was_never_up(place: Place
             once(flags, "--life", "1000", "put", "ticket", "valid")
             run("madkv-admin", [*flags, "backup", place.path("backup-" + protocol)]).succeeded()
             for name in ("m.0", "s0.1", "s1.1"):
-                used = FORMAT_8_FEATURES | (NOTES_FEATURE if name == "m.0" else 0)
+                used = FOUNDED_FEATURES | (NOTES_FEATURE if name == "m.0" else 0)
                 wait_features(cluster, name, figure(cluster, name, "api.features_known") & used)
 
 
@@ -101,7 +101,7 @@ def test_released_programs_leave_the_directories_of_a_new_cluster_as_they_are(pl
         for name in ("s0.0", "m.0"):
             end(cluster, name)
             run(cluster.topology.program(name), flags_of(cluster, name), build=released).refused(
-                EXIT_IDENTITY, "format 8", "nothing in it was changed")
+                EXIT_IDENTITY, "format 8" if name == "m.0" else "format 10", "nothing in it was changed")
             cluster.restart(name)
         require(once(flags, "incr", "visits") == b"2\n", "another sum")
 
@@ -119,7 +119,7 @@ def test_released_server_leaves_a_directory_that_has_the_features_from_a_snapsho
         once(flags, "put", "small", "value")
         wait_level(cluster, "s0")
         kill(cluster, "s0.2")
-        run("madkv-server", flags_of(cluster, "s0.2"), build=released).refused(EXIT_IDENTITY, "format 8")
+        run("madkv-server", flags_of(cluster, "s0.2"), build=released).refused(EXIT_IDENTITY, "format 10")
 
 
 def test_released_tools_back_up_a_new_cluster(place: Place) -> None:

@@ -27,6 +27,11 @@ def wait_for_lock():
 with client() as kv, madkv.Client(sys.argv[1]) as admin:
     inside = [f"billing/{number}" for number in range(8)]   # of both partitions
     transact(*inside)
+    assert kv.transact(lambda tx: tx.count("billing/0", "billing/7")) == 8
+    try:
+        sys.exit(f"it read {kv.transact(lambda tx: tx.count('billing/'))} keys beyond its prefix")
+    except madkv.Error as error:
+        assert "the keys from 'billing/' to" in str(error), error
     with kv.lock("billing/lock"), admin.watch(prefix="~queue/billing/lock/") as queue:
         waiter = threading.Thread(target=wait_for_lock)
         waiter.start()

@@ -21,7 +21,8 @@ from lab.processes import execute, read, running, stat, without_notices
 
 WHEELS = "/usr/share/python-wheels"   # Debian's, so that pip needs no index
 PRELUDE = """
-import asyncio, contextlib, datetime, os, pickle, signal, subprocess, sys, threading, madkv
+import asyncio, contextlib, datetime, os, pickle, signal, subprocess, sys, threading, warnings, madkv
+warnings.filterwarnings("ignore", "this call is not part")  # tests play the other client from inside a transaction
 @contextlib.contextmanager
 def raises(kind, *words):
     try:
@@ -180,8 +181,8 @@ def test_transaction_runs_again_only_when_nothing_was_written(_place):
 
         with raises(ZeroDivisionError):
             kv.transact(lambda tx: (tx.put("never", "v"), 1 / 0))
-        with raises(ValueError, "at most 64"):
-            kv.transact(lambda tx: [tx.put(f"never{number}", "v") for number in range(65)])
+        with raises(ValueError, "at most 1024"):
+            kv.transact(lambda tx: [tx.put(f"never{number}", "v") for number in range(1025)])
         assert list(kv.pairs(prefix="never")) == []
         kv.put_many({f"large{number}": bytes(2 ** 20) for number in range(4)})
         assert kv.transact(lambda tx: tx.get_many(f"large{number}" for number in range(4))) == [bytes(2 ** 20)] * 4

@@ -116,6 +116,7 @@ class User:
         admin(self.cluster.manager_addrs, "backup", backup)
         self.restart()
         self.require_pairs()
+        self.patient.transact(lambda txn: [txn.delete(key) for key, _ in txn.pairs(prefix="k", limit=3, reverse=True)])
         self.patient.delete_prefix("k")
         for name in self.cluster.servers:
             self.remove_filler(name)

@@ -862,7 +862,7 @@ MUTANTS = [
 
     # --- guards and versions ----------------------------------------------------------------------------
     ("guards not looked at where they count", "server/machine/kv_check.c",
-     "        if (!holds(&check->guards[i], before))\n            return i;\n", ""),
+     "        if (!holds(store, &check->guards[i], before))\n            return i;\n", ""),
     ("effects happen though a guard does not hold", "server/machine/kv_check.c",
      "        kv_check_add_guards(store, check, which, answer);\n        return;\n    }\n",
      "        struct kv_check_room other = {0};\n        struct wire_writer nowhere = {0};\n"
@@ -977,7 +977,7 @@ MUTANTS = [
      "self->foreign > read->index;", "self->foreign > read->after;", "unit-smr"),
     ("follower waits for a batch that nobody orders", "smr/applier/applier_reads.c",
      "    if (read->follows)\n        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);\n"
-     "    return read->follows;\n", "    return false;\n", "unit-smr"),
+     "    return read->follows ||", "    return", "unit-smr"),
     ("each read that waits has time ordered", "smr/applier/applier_chores.c",
      "self->chore_slot != self->applied", "true", "unit-smr"),
     ("reads wait for the next chore", "smr/applier/applier_chores.c",

@@ -54,7 +54,7 @@ enum sim_guarded sim_guarded_draw(struct sim *sim, int key)
         return sim_chance(sim, 200) ? SIM_LEASE : SIM_PEEK;
     if (!sim_chance(sim, sim->workload.guarded))
         return SIM_PLAIN;
-    if (sim_chance(sim, 250))
+    if (sim_chance(sim, sim->workload.ranges > 0 ? 500 : 250))
         return SIM_RANDOM;
     enum sim_guarded guarded = (enum sim_guarded)(1 + sim_below(sim, SIM_GUARDED_KINDS - 1));
     return guarded == SIM_IF_VERSION && sim->seen[key].version == 0 ? SIM_LOOK : guarded;

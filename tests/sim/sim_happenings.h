@@ -120,6 +120,8 @@ struct sim_happenings {
     X(peeks_missed)                                                                                \
     X(calm_lives)                                                                                  \
     X(transfers)                                                                                   \
+    X(ranges_held)                                                                                 \
+    X(ranges_changed)                                                                              \
     X(random_transactions)                                                                         \
     X(audits)                                                                                      \
     X(transfers_apart)                                                                             \

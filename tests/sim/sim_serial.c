@@ -5,8 +5,8 @@
 
 enum { KEYS = SIM_SERIAL_KEYS, EFFECTS_MAX = 4, TRANSACTIONS_MAX = 4096 };
 
-/* Below the shared keys, where no SCAN goes. With tags, two pairs of them stay together. */
-static const char *const names[KEYS] = {"1{x}a", "1{x}b", "1{y}a", "1{y}b", "1c", "1d"};
+/* Ascending, and below the shared keys. With tags, two pairs of them stay together. */
+static const char *const names[KEYS] = {"1c", "1d", "1{x}a", "1{x}b", "1{y}a", "1{y}b"};
 
 /* For each key the index of a version. Version 0 is the key's absence at the beginning. */
 struct versions {
@@ -14,18 +14,21 @@ struct versions {
 };
 
 struct transaction {
-    int count;                                /* of its effects ... */
-    int keys[EFFECTS_MAX];                    /* ... their keys ... */
-    enum wire_effect_kind kinds[EFFECTS_MAX]; /* ... and what they do */
-    size_t value_bytes;                       /* of what it puts: its number, then zeros */
-    bool is_conflict;                         /* see draw_conflict */
-    bool is_guarded;                          /* its first key must have ... */
-    uint64_t expected;                        /* ... this value; 0: none */
-    bool is_committed, is_refused;            /* by the truth; by its answer */
-    bool is_foreseen;           /* it has committed, and its first key is still locked */
-    int seen_count;             /* the first so many keys had ... */
-    uint64_t seen[EFFECTS_MAX]; /* ... these values for it */
-    struct versions before;     /* of a committed one: the newest at its commit */
+    int count;                         /* of its effects ... */
+    int keys[KEYS];                    /* ... their keys ... */
+    enum wire_effect_kind kinds[KEYS]; /* ... and what they do */
+    size_t value_bytes;                /* of what it puts: its number, then zeros */
+    bool is_conflict;                  /* see draw_conflict */
+    bool is_guarded;                   /* its first key must have ... */
+    uint64_t expected;                 /* ... this value; 0: none */
+    bool scans;                        /* it reads its keys as one range, ... */
+    uint64_t limit;                    /* ... with this limit */
+    uint64_t scanner; /* the range that this transaction read must be unchanged; 0: none */
+    bool is_committed, is_refused; /* by the truth; by its answer */
+    bool is_foreseen;              /* it has committed, and its first key is still locked */
+    int seen_count;                /* the first so many keys had ... */
+    uint64_t seen[KEYS];           /* ... these values for it */
+    struct versions before;        /* of a committed one: the newest at its commit */
     struct versions past;  /* the newest that precede it in each serial order, or are its own */
     size_t answers_before; /* transactions that were answered when it began */
 };
@@ -43,6 +46,9 @@ struct sim_serial {
     struct version versions[KEYS][TRANSACTIONS_MAX]; /* in the order of the commits */
     struct versions newest;                          /* of those */
     uint64_t stored[KEYS];                           /* as the truth has them */
+    uint64_t scanner;         /* the last transaction that read a range, ... */
+    struct wire_writer guard; /* ... and the guard from its page */
+    struct wire_writer scan;  /* scratch */
 };
 
 static uint64_t newest_value(const struct sim_serial *self, int key)
@@ -106,6 +112,43 @@ static void draw_conflict(struct wire_check *check)
             .kind = WIRE_GUARD_VALUE, .key = check->effects[i].key, .value = span_text("none")};
 }
 
+/* Turns a transaction that only reads into a scan. Some pages have room for only one pair. */
+static void draw_scan(struct sim *sim, struct transaction *own, struct wire_check *check)
+{
+    const int from = (int)sim_below(sim, KEYS),
+              to = from + (int)sim_below(sim, (uint64_t)(KEYS - from));
+    struct wire_range scan = {
+        .bounds = {.from = span_text(names[from]), .to = span_text(names[to])}};
+    scan.bounds.reverse = sim_chance(sim, 500);
+    scan.bounds.after = from < to && sim_chance(sim, 200);
+    scan.limit = own->limit = sim_below(sim, 4);
+    scan.page_bytes = sim_chance(sim, 200) ? 0 : WIRE_RANGE_PAGE_BYTES;
+    own->scans = true;
+    own->count = 0;
+    for (int i = scan.bounds.after; i <= to - from; i++) {
+        own->kinds[own->count] = WIRE_EFFECT_GET;
+        own->keys[own->count++] = scan.bounds.reverse ? to - i : from + i;
+    }
+    wire_writer_clear(&sim->serial->scan);
+    wire_range_encode(&scan, &sim->serial->scan);
+    check->effect_count = 1;
+    check->effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_SCAN,
+                                             .key = scan.bounds.from,
+                                             .value = wire_writer_span(&sim->serial->scan)};
+}
+
+static void draw_range(struct sim *sim, struct transaction *own, struct wire_check *check)
+{
+    const struct span guard = wire_writer_span(&sim->serial->guard);
+    if (own->kinds[0] == WIRE_EFFECT_GET) {
+        draw_scan(sim, own, check);
+    } else if (guard.size > 0) {
+        own->scanner = sim->serial->scanner;
+        check->guards[check->guard_count++] = (struct wire_guard){
+            .kind = WIRE_GUARD_RANGE, .key = wire_range_of(guard).bounds.from, .value = guard};
+    }
+}
+
 uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
 {
     static uint8_t own[WIRE_VALUE_BYTES_MAX], expected[WIRE_VALUE_BYTES_MAX];
@@ -135,6 +178,8 @@ uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
                             .value = span_of(expected, self->all[drawn.expected].value_bytes)};
     if (drawn.is_conflict)
         draw_conflict(check);
+    else if (sim_chance(sim, sim->workload.ranges))
+        draw_range(sim, &self->all[self->count], check);
     return self->count;
 }
 
@@ -158,13 +203,41 @@ static void take_items(const struct sim *sim, uint64_t number, struct wire_reade
         sim_fail(sim, "transaction %" PRIu64 " is refused, and its guard held", number);
 }
 
+/* A key that the page covers and lacks was seen as absent. */
+static void take_page(const struct sim *sim, uint64_t number, struct wire_reader *items)
+{
+    struct sim_serial *self = sim->serial;
+    struct transaction *own = &self->all[number];
+    struct wire_item item = {0};
+    struct wire_range range;
+    struct wire_range_pair pair;
+    uint64_t count = 0;
+    wire_checked_next(items, &item);
+    struct wire_range_page page = wire_range_page_open(item.value, &range);
+    while (wire_range_page_next(&page, &pair)) {
+        while (own->seen_count < own->count &&
+               !span_equal(pair.key, span_text(names[own->keys[own->seen_count]])))
+            own->seen_count++;
+        if (own->seen_count == own->count || (++count > own->limit && own->limit != 0))
+            sim_fail(sim, "the page of transaction %" PRIu64 " has a wrong key", number);
+        own->seen[own->seen_count++] = number_in(sim, pair.value);
+    }
+    if (!page.ends_early)
+        own->seen_count = own->count;
+    if (wire_range_guard(item.value, span_of(NULL, 0), number, &range) != WIRE_OK)
+        sim_fail(sim, "transaction %" PRIu64 " got no page", number);
+    self->scanner = number;
+    wire_writer_clear(&self->guard);
+    wire_range_encode(&range, &self->guard);
+}
+
 void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *done)
 {
     struct sim_serial *self = sim->serial;
     struct transaction *own = &self->all[number];
     enum wire_check_outcome outcome = WIRE_CHECK_NOT_HELD;
     struct wire_reader items = {0};
-    size_t which;
+    size_t which = 0;
     if (done->outcome == CLIENT_UNKNOWN)
         return;
     if (done->outcome == CLIENT_OK)
@@ -180,7 +253,11 @@ void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *
         sim->happenings->large_conflicts++;
         return;
     }
-    take_items(sim, number, &items);
+    if (own->is_refused && own->scanner != 0 && which == (size_t)own->is_guarded) {
+        sim->happenings->ranges_changed++;
+        return;
+    }
+    (own->scans ? take_page : take_items)(sim, number, &items);
     self->answered[self->answer_count++] = (uint16_t)number;
     sim->happenings->random_transactions++;
 }
@@ -195,6 +272,12 @@ static void commit(const struct sim *sim, uint16_t number)
         (own->is_guarded && newest_value(self, own->keys[0]) != own->expected))
         sim_fail(sim, "transaction %u commits twice, after its refusal, or against its guard",
                  number);
+    const struct transaction *scanner = &self->all[own->scanner];
+    for (int i = 0; i < scanner->seen_count; i++)
+        if (newest_value(self, scanner->keys[i]) != scanner->seen[i])
+            sim_fail(sim, "transaction %u commits, and %s in its range has changed", number,
+                     names[scanner->keys[i]]);
+    sim->happenings->ranges_held += own->scanner != 0;
     own->is_committed = true;
     own->before = self->newest;
     own->seen_count = own->count;
@@ -318,7 +401,10 @@ void sim_serial_check(const struct sim *sim, bool is_settled)
 
 void sim_serial_free(struct sim *sim)
 {
-    if (sim->serial != NULL)
-        free(sim->serial->all);
+    if (sim->serial == NULL)
+        return;
+    wire_writer_free(&sim->serial->guard);
+    wire_writer_free(&sim->serial->scan);
+    free(sim->serial->all);
     free(sim->serial);
 }

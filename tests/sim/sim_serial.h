@@ -5,6 +5,8 @@
  * (sim_truth.h) sees each commit, answered or not. The commits give each key a list of versions.
  *
  *   - A committed transaction's guard held, and its answer has the versions before its commit.
+ *   - A scan reads each key of its range, absent ones too. A commit under its guard finds them all
+ *     unchanged.
  *   - A transaction that was refused never commits, and none commits twice.
  *   - No cycle leads through dependencies (Adya: write-write, write-read, read-write) and real time.
  *   - In the end each key has its last version: no transaction is half done. */

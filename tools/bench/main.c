@@ -17,6 +17,7 @@
 #include "client/net/key.h"
 #include "client/net/service.h"
 #include "tools/bench/pipe.h"
+#include "tools/bench/ranges.h"
 #include "tools/bench/run.h"
 #include "wire/base/error.h"
 #include "wire/cli/flags.h"
@@ -65,7 +66,7 @@ static struct arguments {
     const char *seconds;       /* or NULL */
     uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed, transfers;
     bool clients_given, rate_given; /* else a property file may say them */
-    bool load, no_load, json, phases, put;
+    bool load, no_load, json, phases, put, ranges;
 } given = {.clients = 1, .threads = 1, .depth = 1, .seed = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -149,6 +150,7 @@ static const struct wire_flag FLAGS[] = {
      .help = "an UPDATE is a transfer between two of --records accounts: see below",
      .number = &given.transfers,
      .max = WIRE_PARTITION_COUNT_MAX},
+    {.name = "ranges", .help = BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "put", .help = "an UPDATE is a PUT, which returns no old value", .on = &given.put},
     {.name = "load", .help = "load the records first (the default)", .on = &given.load},
     {.name = "no_load", .help = "the records are there already", .on = &given.no_load},
@@ -204,8 +206,9 @@ static void check_arguments(void)
     if (given.through != NULL && given.depth > 1)
         wire_flags_fail(&PROGRAM, "pipeline", "more than one call",
                         "1, as --through programs take one call at a time");
-    if (given.through != NULL && given.transfers > 0)
-        wire_flags_fail(&PROGRAM, "transfers", "it and --through", "--manager_addrs or --server_addrs beside it");
+    if (given.through != NULL && (given.transfers > 0 || given.ranges))
+        wire_flags_fail(&PROGRAM, given.ranges ? "ranges" : "transfers", "it and --through",
+                        "--manager_addrs or --server_addrs beside it");
     if (given.through == NULL && given.through_log != NULL)
         wire_flags_fail(&PROGRAM, "through_log", given.through_log, "--through beside it");
 }
@@ -361,7 +364,8 @@ static void fill_plan(struct bench_plan *plan)
     plan->clients = given.clients;
     plan->threads = given.threads;
     plan->depth = given.depth;
-    plan->value_bytes = given.value_bytes;
+    plan->value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : given.value_bytes;
+    plan->ranges = given.ranges;
     plan->transfers = given.transfers;
     plan->updates_by_put = given.put;
     plan->seed = given.seed;

@@ -3,12 +3,14 @@
  *
  *     message    compressed(1)=0 size(4) protobuf
  *     Put        1: key, 2: value
- *     Range      1: key                         answered: 2: each record found */
+ *     Range      1: key, 2: end                 answered: 1: header with 3: revision, 2: each record found
+ *     Txn        1: compare, 2: operation       answered: 2: it succeeded */
 #include <assert.h>
 #include <endian.h>
 #include <nghttp2/nghttp2.h>
 
 #include "tools/rivals/rival.h"
+#include "wire/kv/check.h"
 
 enum {
     WINDOW_BYTES = 16 * 1024 * 1024, /* the server never waits for room to answer */
@@ -22,7 +24,9 @@ struct etcd {
     struct wire_writer ask;   /* the request's message */
     size_t asked;             /* bytes of it that were sent */
     struct wire_writer reply; /* the answer's, so far */
-    bool reads;               /* what was asked */
+    struct wire_writer compare; /* the range that was read last, as a Txn names it */
+    uint64_t revision; /* of the last answer */
+    bool puts; /* what was asked */
     bool greeted;             /* READY was reported */
     bool ended;               /* the answer is complete */
     bool good;                /* and no error */
@@ -101,17 +105,74 @@ static uint64_t take_varint(struct span *in)
     return number;
 }
 
-/* Whether the answer to a Range names a record. */
-static bool has_record(struct span message)
+static void say_number(struct wire_writer *out, unsigned field, uint64_t number)
 {
-    while (message.size > 0) {
-        uint64_t field = take_varint(&message), value = take_varint(&message);
-        if (field >> 3 == FIELD_RECORD)
-            return true;
-        if ((field & 7) == FIELD_BYTES && value <= message.size)
-            message = span_of(message.data + value, message.size - value);
+    say_varint(out, field << 3);
+    say_varint(out, number);
+}
+
+/* Appends a message as a field, and frees it. */
+static void say_message(struct wire_writer *out, unsigned field, struct wire_writer *message)
+{
+    say_field(out, field, wire_writer_span(message));
+    wire_writer_free(message);
+}
+
+/* Returns the number in that field, or its size, and leaves *message at its bytes. 0: it is absent. */
+static uint64_t find_field(struct span *message, unsigned wanted)
+{
+    while (message->size > 0) {
+        uint64_t field = take_varint(message), value = take_varint(message);
+        if (field >> 3 == wanted)
+            return value;
+        if ((field & 7) == FIELD_BYTES && value <= message->size)
+            *message = span_of(message->data + value, message->size - value);
     }
-    return false;
+    return 0;
+}
+
+/* --- transactions (tools/bench/ranges.h) ------------------------------------------------------ */
+
+static void say_range(struct etcd *self, struct wire_bounds bounds)
+{
+    struct wire_writer end = {0};
+    wire_write_raw(&end, bounds.to);
+    wire_write_raw(&end, span_of("", 1)); /* etcd leaves the end out */
+    say_field(&self->ask, 1, bounds.from);
+    say_field(&self->ask, 2, wire_writer_span(&end));
+    say_field(&self->compare, 3, bounds.from);
+    say_message(&self->compare, 64, &end);
+}
+
+/* Puts the key if no key of the range is newer than the read. That does not notice a delete. */
+static void say_commit(struct etcd *self, const struct wire_effect *effect)
+{
+    enum { RESULT_LESS = 2, TARGET_MOD = 2 };
+    struct wire_writer put = {0}, operation = {0};
+    say_number(&self->compare, 1, RESULT_LESS);
+    say_number(&self->compare, 2, TARGET_MOD);
+    say_number(&self->compare, 6, self->revision + 1);
+    say_message(&self->ask, 1, &self->compare);
+    say_field(&put, 1, effect->key);
+    say_field(&put, 2, effect->value);
+    say_message(&operation, 2, &put);
+    say_message(&self->ask, 2, &operation);
+}
+
+static void say_call(struct etcd *self, const struct client_call *call)
+{
+    struct wire_check check;
+    if (!wire_kv_is_check(call->op)) {
+        say_field(&self->ask, 1, call->key);
+        if (call->op != WIRE_KV_GET)
+            say_field(&self->ask, 2, call->value);
+        return;
+    }
+    wire_check_decode(call->value, &check);
+    if (call->op == WIRE_KV_LOOK)
+        say_range(self, wire_range_of(check.effects[0].value).bounds);
+    else
+        say_commit(self, &check.effects[0]);
 }
 
 /* --- the protocol ----------------------------------------------------------------------------- */
@@ -154,11 +215,11 @@ static nghttp2_nv header(const char *name, const char *value)
 static void etcd_ask(void *state, const struct client_call *call, struct wire_writer *out)
 {
     struct etcd *self = state;
-    self->reads = call->op == WIRE_KV_GET;
+    self->puts = call->op == WIRE_KV_PUT || call->op == WIRE_KV_SWAP;
     const nghttp2_nv headers[] = {
         header(":method", "POST"),
         header(":scheme", "http"),
-        header(":path", self->reads ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Put"),
+        header(":path", self->puts ? "/etcdserverpb.KV/Put" : call->op == WIRE_KV_CHECK ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range"),
         header(":authority", "etcd"),
         header("content-type", "application/grpc"),
         header("te", "trailers"),
@@ -166,9 +227,7 @@ static void etcd_ask(void *state, const struct client_call *call, struct wire_wr
     const nghttp2_data_provider body = {.read_callback = read_ask};
     wire_writer_clear(&self->ask);
     wire_write_raw(&self->ask, span_of("\0\0\0\0\0", PREFIX_BYTES));
-    say_field(&self->ask, 1, call->key);
-    if (!self->reads)
-        say_field(&self->ask, 2, call->value);
+    say_call(self, call);
     uint32_t size = htobe32((uint32_t)(self->ask.size - PREFIX_BYTES));
     memcpy(self->ask.data + 1, &size, sizeof size);
     self->asked = 0;
@@ -198,7 +257,10 @@ static enum rival_event etcd_hear(void *state, struct span *in, struct wire_writ
     if (!self->good || self->reply.size < PREFIX_BYTES)
         return RIVAL_REFUSED;
     struct span message = span_of(self->reply.data + PREFIX_BYTES, self->reply.size - PREFIX_BYTES);
-    return self->reads && !has_record(message) ? RIVAL_MISSING : RIVAL_FOUND;
+    struct span head = message;
+    find_field(&head, 1);
+    self->revision = find_field(&head, 3);
+    return !self->puts && find_field(&message, FIELD_RECORD) == 0 ? RIVAL_MISSING : RIVAL_FOUND;
 }
 
 static void etcd_end(void *state)
@@ -207,6 +269,7 @@ static void etcd_end(void *state)
     nghttp2_session_del(self->session);
     wire_writer_free(&self->ask);
     wire_writer_free(&self->reply);
+    wire_writer_free(&self->compare);
 }
 
 const struct rival_protocol rival_etcd = {.name = "etcd",

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "tools/bench/ranges.h"
 #include "tools/bench/run.h"
 #include "tools/rivals/rival.h"
 #include "wire/cli/flags.h"
@@ -19,7 +20,7 @@ static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nat
 static struct arguments {
     const char *protocol, *host, *workload, *seconds;
     uint64_t port, clients, records;
-    bool load;
+    bool load, ranges;
 } given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -52,6 +53,7 @@ static const struct wire_flag FLAGS[] = {
      .number = &given.records,
      .max = UINT32_MAX},
     {.name = "seconds", .argument = "S", .help = "end after so long", .text = &given.seconds},
+    {.name = "ranges", .help = "etcd: " BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "load", .help = "only write the records, which are not there yet", .on = &given.load},
 };
 
@@ -75,6 +77,8 @@ static struct rival_target parse_target(void)
     }
     if (target.protocol == NULL)
         wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd, nats, redis or zookeeper");
+    if (given.ranges && target.protocol != &rival_etcd)
+        wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd with --ranges");
     address->sin_family = AF_INET;
     address->sin_port = htons((uint16_t)given.port);
     if (inet_pton(AF_INET, given.host, &address->sin_addr) != 1)
@@ -112,7 +116,8 @@ int main(int argc, char **argv)
                               .threads = 1,
                               .depth = 1,
                               .seed = 1,
-                              .value_bytes = ycsb_workload_record_bytes(&workload),
+                              .value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : ycsb_workload_record_bytes(&workload),
+.ranges = given.ranges,
                               .load = given.load,
                               .ops = given.load ? workload.record_count : 0,
                               .duration = given.load ? 0 : duration};

@@ -67,15 +67,6 @@ static bool covers(const char *prefix, struct span stem)
     return take(&stem, prefix);
 }
 
-/* Every key between two keys begins with the bytes that both begin with. */
-static struct span common_stem(struct span from, struct span to)
-{
-    size_t size = 0;
-    while (size < from.size && size < to.size && from.data[size] == to.data[size])
-        size++;
-    return span_of(from.data, size);
-}
-
 /* --- denials ---------------------------------------------------------------------------------- */
 
 /* Cuts a long key, and drops the bytes FF that fill the upper bound of a scan. */
@@ -117,14 +108,14 @@ static bool covers_key(const struct wire_client *client, struct span key,
     return covers(client->prefix, key) || deny(client, "the key ", key, denial);
 }
 
-static bool covers_scan(const struct wire_client *client, const struct wire_kv_call *scan,
+static bool covers_scan(const struct wire_client *client, struct wire_bounds bounds,
                         struct wire_writer *denial)
 {
-    if (covers(client->prefix, common_stem(scan->key, scan->value)))
+    if (covers(client->prefix, wire_bounds_stem(&bounds)))
         return true;
-    deny(client, "the keys from ", scan->key, denial);
+    deny(client, "the keys from ", bounds.from, denial);
     if (denial != NULL)
-        write_key(denial, " to ", scan->value);
+        write_key(denial, " to ", bounds.to);
     return false;
 }
 
@@ -132,6 +123,11 @@ static bool covers_check(const struct wire_client *client, const struct wire_che
                          struct wire_writer *denial)
 {
     struct span key;
+    struct wire_range range;
+    for (size_t i = 0; wire_check_next_range(check, &i, &range);) {
+        if (!covers_scan(client, range.bounds, denial))
+            return false;
+    }
     for (size_t i = 0; wire_check_key(check, i, &key); i++) {
         if (!covers_key(client, key, denial))
             return false;
@@ -162,7 +158,7 @@ bool wire_prefix_covers_kv(const struct wire_client *client, struct span body,
     if (wire_kv_is_check(call.op))
         return covers_check(client, &check, denial);
     if (call.op == WIRE_KV_SCAN)
-        return covers_scan(client, &call, denial);
+        return covers_scan(client, wire_kv_bounds(&call), denial);
     if (call.op == WIRE_KV_WATCH)
         return covers_watch(client, call.value, denial);
     /* SHARE tells of hash slots only. Any other operation, also a new one, may touch any key. */

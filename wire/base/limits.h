@@ -18,11 +18,18 @@
 #define WIRE_ADDRESS_TEXT_MAX 260    /* bytes of a host:port text with its NUL; a host has up to 253 */
 
 /* --- commands and batches ---------------------------------------------------------------------- */
-#define WIRE_CHECK_KEYS_MAX 64 /* guards of a CHECK, and effects of it (wire/kv/check.h); more: refused by client and API */
+#define WIRE_CHECK_KEYS_MAX 1024 /* guards of a CHECK, and effects of it (wire/kv/check.h); more: refused by client and API */
 #define WIRE_CHECK_BYTES_MAX (WIRE_VALUE_BYTES_MAX + 32 * 1024) /* of its keys and values; likewise */
+#define WIRE_SMALL_CHECK_KEYS_MAX 64 /* guards, and effects, that need no feature RANGES */
+#define WIRE_CHECK_RANGES_MAX 256 /* ranges among the guards and effects (wire/kv/range.h); more: refused by client and API */
+#define WIRE_RANGE_KEYS_MAX 20000 /* in the ranges of all guards; likewise. Scans end early once they have read more */
+#define WIRE_RANGE_BYTES_MAX (64ul * 1024 * 1024) /* of these keys and their values; likewise */
+#define WIRE_RANGE_PAGE_BYTES (2ul * 1024 * 1024) /* of one scan's answer; then it ends early */
+#define WIRE_COPIED_BYTES_MAX (64ul * 1024 * 1024) /* of the values that one CHECK gives a TTL; more: TOO_LARGE */
 #define WIRE_DUE_BYTES_MAX (16 * 1024 * 1024) /* of the expiry index; more: it drops the keys that expire last */
 #define WIRE_SWEEP_KEYS_MAX 256 /* of one SWEEP; a leader has the next one ordered as soon as it is applied */
 #define WIRE_COMMAND_BYTES_MAX (WIRE_CHECK_BYTES_MAX + 8 * 1024)
+#define WIRE_LARGE_COMMAND_BYTES_MAX (WIRE_CHECK_BYTES_MAX + 72 * 1024) /* with the feature RANGES, to frame more keys */
 #define WIRE_BATCH_COMMANDS_MAX 1024          /* a fuller queue makes the next batch */
 #define WIRE_BATCH_BYTES_MAX (2 * 1024 * 1024) /* likewise */
 #define WIRE_BATCH_WEIGHT_MAX (128 * 1024 * 1024) /* likewise: of its commands' weights (smr/machine.h) */
@@ -35,7 +42,7 @@
 #define WIRE_DEALS_KEPT_MAX 1024 /* of which a partition keeps a part; more: it keeps no more */
 #define WIRE_DEALS_KEPT_BYTES_MAX (16 * 1024 * 1024) /* of those parts; likewise */
 /* With the feature LARGE_PARTS, room for the largest part comes on top: it copies each value that gets a TTL. */
-#define WIRE_PART_BYTES_MAX (WIRE_CHECK_KEYS_MAX * WIRE_VALUE_BYTES_MAX + 2 * 1024 * 1024)
+#define WIRE_PART_BYTES_MAX (WIRE_COPIED_BYTES_MAX + 2ul * 1024 * 1024)
 #define WIRE_DEALS_LINE_MAX 2048 /* commands in line for kept keys; more wait without a place */
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
@@ -155,7 +162,7 @@
 #define WIRE_PREFIX_BYTES 64 /* of the prefix of a client's right, with its NUL; longer: the list of clients is refused */
 
 static_assert(WIRE_SWEEP_KEYS_MAX * (WIRE_KEY_BYTES_MAX + 3) < WIRE_COMMAND_BYTES_MAX, "a SWEEP of the longest keys fits");
-static_assert(WIRE_COMMAND_BYTES_MAX + 4096 < WIRE_BATCH_BYTES_MAX, "a batch holds any command");
+static_assert(WIRE_LARGE_COMMAND_BYTES_MAX + 4096 < WIRE_BATCH_BYTES_MAX, "a batch holds any command");
 static_assert(WIRE_BATCH_BYTES_MAX + WIRE_CHUNK_BYTES + 65536 < WIRE_FRAME_BYTES_MAX,
               "a list with one batch past its size fits a frame");
 static_assert(WIRE_PIECE_BYTES + WIRE_STORED_BYTES_MAX + WIRE_KEY_BYTES_MAX + 64 < WIRE_FRAME_BYTES_MAX,
@@ -170,9 +177,9 @@ static_assert(2 * WIRE_COMPANY_SLOTS <= WIRE_WINDOW_SLOTS / 2 && 4 * WIRE_COMPAN
               "messages held for coalescing never fill a window");
 static_assert(WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX +
                       WIRE_SESSION_COUNT_MAX * (64 + WIRE_SESSION_WINDOW * 16) + WIRE_DEALS_KEPT_BYTES_MAX +
-                      WIRE_PART_BYTES_MAX + 2 * WIRE_NOTED_BYTES_MAX + 1024 * 1024 <
+                      WIRE_PART_BYTES_MAX + 2 * WIRE_NOTED_BYTES_MAX + WIRE_DEALS_LINE_MAX * 6ul * 1024 + 1024ul * 1024 <
                   WIRE_IMAGE_BYTES_MAX,
-              "an image holds one session that is all there may be, all heads, kept parts, noted keys, and a map");
+              "an image holds one session that is all there may be, all heads, kept parts, noted keys, the lock queue, and a map");
 static_assert(WIRE_SESSION_BYTES_MAX <= WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX,
               "several sessions hold no more than that one");
 static_assert(WIRE_AHEAD_SLOTS >= 2 * WIRE_WINDOW_SLOTS, "the steady state never meets the bound");

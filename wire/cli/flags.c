@@ -154,7 +154,7 @@ static void print_help(const struct wire_program *program)
         if (i != HELP_TESTING || program->testing != NULL)
             print_flag(program, &built_in[i]);
     if (program->more != NULL)
-        printf("\n%s\n", program->more);
+        printf("\n%s%s\n", program->more, program->ending != NULL ? program->ending : "");
 }
 
 /* --- the pass before getopt_long ------------------------------------------------------------- */

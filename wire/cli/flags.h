@@ -38,6 +38,7 @@ struct wire_program {
     const char *name;              /* madkv-server */
     const char *purpose;           /* one sentence */
     const char *more;              /* further text of --help: exit statuses, formats; may be NULL */
+    const char *ending;            /* follows `more`, since a literal has at most 4,095 bytes; may be NULL */
     const char *testing;           /* what only tests use: --help_testing prints it; may be NULL */
     const struct wire_flag *flags; /* the table */
     size_t flag_count;             /* its length */

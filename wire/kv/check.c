@@ -1,6 +1,7 @@
 #include "wire/kv/check.h"
 
 #include "wire/base/codec.h"
+#include "wire/base/hash.h"
 
 enum { GUARD_VALUES = 4, EFFECT_VALUES = 5, ITEM_VALUES = 4 };
 
@@ -26,14 +27,56 @@ static const char *effect_fault(const struct wire_effect *effect)
     return wire_kv_value_ok(effect->value) ? NULL : "a value is at most 1 MiB";
 }
 
-static bool is_changed_twice(const struct wire_check *check, size_t index)
+/* Uses a hash table, since comparing each two of 1,024 keys would take milliseconds. */
+static bool changes_key_twice(const struct wire_check *check)
 {
-    const struct wire_effect *effect = &check->effects[index];
-    for (size_t i = 0; i < index && wire_effect_changes(effect->kind); i++)
-        if (wire_effect_changes(check->effects[i].kind) &&
-            span_equal(check->effects[i].key, effect->key))
-            return true;
+    uint16_t table[2 * WIRE_CHECK_KEYS_MAX]; /* the index of an effect plus one; 0: free */
+    const size_t size = 2 * check->effect_count;
+    memset(table, 0, size * sizeof *table);
+    for (size_t i = 0; i < check->effect_count; i++) {
+        const struct wire_effect *effect = &check->effects[i];
+        if (!wire_effect_changes(effect->kind))
+            continue;
+        size_t at = wire_hash(effect->key) % size;
+        for (; table[at] != 0; at = (at + 1) % size)
+            if (span_equal(check->effects[table[at] - 1].key, effect->key))
+                return true;
+        table[at] = (uint16_t)(i + 1);
+    }
     return false;
+}
+
+/* Returns the encoded range of that guard or effect, or NULL. index: as of wire_check_key. */
+static const struct span *range_at(const struct wire_check *check, size_t index)
+{
+    if (index < check->guard_count)
+        return check->guards[index].kind == WIRE_GUARD_RANGE ? &check->guards[index].value : NULL;
+    const struct wire_effect *effect = &check->effects[index - check->guard_count];
+    return effect->kind == WIRE_EFFECT_SCAN ? &effect->value : NULL;
+}
+
+/* A range counts with its two keys, whatever a coordinator adds to it: this corrects *bytes. */
+static const char *ranges_fault(const struct wire_check *check, size_t *bytes)
+{
+    struct wire_digest room = {.count = WIRE_RANGE_KEYS_MAX, .bytes = WIRE_RANGE_BYTES_MAX};
+    struct wire_range range;
+    struct span key;
+    size_t count = 0;
+    for (size_t i = 0; wire_check_key(check, i, &key); i++) {
+        const struct span *value = range_at(check, i);
+        if (value == NULL)
+            continue;
+        if (wire_range_decode(*value, &range) != WIRE_OK || !span_equal(range.bounds.from, key))
+            return "a range is malformed";
+        if (++count > WIRE_CHECK_RANGES_MAX)
+            return "a transaction has at most 256 ranges";
+        if (!wire_digest_subtract(&room, &range.digest))
+            return "the ranges of a transaction cover at most 20,000 keys and 64 MiB";
+        if (i >= check->guard_count && wire_check_changes(check))
+            return "a one-shot transaction that scans cannot write";
+        *bytes -= value->size - range.bounds.from.size - range.bounds.to.size;
+    }
+    return NULL;
 }
 
 const char *wire_check_fault(const struct wire_check *check)
@@ -42,7 +85,7 @@ const char *wire_check_fault(const struct wire_check *check)
     size_t bytes = 0;
     struct span key;
     if (check->guard_count > WIRE_CHECK_KEYS_MAX || check->effect_count > WIRE_CHECK_KEYS_MAX)
-        return "at most 64 guards and 64 effects go into one command";
+        return "at most 1,024 guards and 1,024 effects go into one command";
     if (check->guard_count + check->effect_count == 0)
         return "there is neither a guard nor an effect";
     for (size_t i = 0; i < check->guard_count && fault == NULL; i++) {
@@ -51,12 +94,14 @@ const char *wire_check_fault(const struct wire_check *check)
     }
     for (size_t i = 0; i < check->effect_count && fault == NULL; i++) {
         fault = effect_fault(&check->effects[i]);
-        if (fault == NULL && is_changed_twice(check, i))
-            fault = "a key is changed at most once in one command";
         bytes += check->effects[i].value.size;
     }
     for (size_t i = 0; wire_check_key(check, i, &key); i++)
         bytes += key.size;
+    if (fault == NULL && check->effect_count > 1 && changes_key_twice(check))
+        fault = "a key is changed at most once in one command";
+    if (fault == NULL)
+        fault = ranges_fault(check, &bytes);
     if (fault == NULL && bytes > WIRE_CHECK_BYTES_MAX)
         fault = "all keys and values of one transaction together are at most 1 MiB and 32 KiB";
     return fault;
@@ -87,6 +132,33 @@ bool wire_check_key(const struct wire_check *check, size_t index, struct span *k
     else
         return false;
     return true;
+}
+
+bool wire_check_next_range(const struct wire_check *check, size_t *index, struct wire_range *range)
+{
+    const struct span *value = NULL;
+    while (value == NULL && *index < check->guard_count + check->effect_count)
+        value = range_at(check, (*index)++);
+    if (value != NULL)
+        *range = wire_range_of(*value);
+    return value != NULL;
+}
+
+bool wire_check_is_range(const struct wire_check *check, size_t index)
+{
+    return range_at(check, index) != NULL;
+}
+
+bool wire_check_has_ranges(const struct wire_check *check)
+{
+    struct wire_range range;
+    return wire_check_next_range(check, &(size_t){0}, &range);
+}
+
+bool wire_check_needs_ranges(const struct wire_check *check)
+{
+    return check->guard_count > WIRE_SMALL_CHECK_KEYS_MAX ||
+           check->effect_count > WIRE_SMALL_CHECK_KEYS_MAX || wire_check_has_ranges(check);
 }
 
 /* An array of *count guards or effects, of so many values each. */
@@ -160,7 +232,11 @@ static void code_item(struct wire_codec codec, struct wire_item *item)
     wire_code_bool(codec, &item->found);
     wire_code_u64(codec, &item->version);
     wire_code_u64(codec, &item->life);
-    wire_code_optional_value(codec, &item->has_value, &item->value);
+    if (!wire_code_optional(codec, item->has_value))
+        return;
+    if (codec.reads)
+        item->has_value = true;
+    wire_code_bin(codec, &item->value, WIRE_RANGE_PAGE_BYTES);
 }
 
 void wire_checked_add(struct wire_writer *out, const struct wire_item *item)

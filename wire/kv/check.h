@@ -20,14 +20,14 @@
 #ifndef MADKV_WIRE_CHECK_H
 #define MADKV_WIRE_CHECK_H
 
-#include "wire/base/limits.h"
-#include "wire/base/pack.h"
+#include "wire/kv/range.h"
 
 enum wire_guard_kind {
     WIRE_GUARD_ABSENT,  /* there is no such key */
     WIRE_GUARD_PRESENT, /* the key exists */
     WIRE_GUARD_VERSION, /* it exists with this version */
     WIRE_GUARD_VALUE,   /* it exists with this value */
+    WIRE_GUARD_RANGE,   /* a range has not changed (wire/kv/range.h) */
     WIRE_GUARD_KINDS
 };
 
@@ -35,7 +35,7 @@ struct wire_guard {
     enum wire_guard_kind kind; /* which condition */
     struct span key;           /* on which key */
     uint64_t version;          /* of VERSION */
-    struct span value;         /* of VALUE */
+    struct span value;         /* of VALUE and RANGE */
 };
 
 enum wire_effect_kind {
@@ -44,6 +44,7 @@ enum wire_effect_kind {
     WIRE_EFFECT_DELETE, /* remove the key */
     WIRE_EFFECT_ADD,  /* add to the number that the value is; a key that is not there counts as 0 */
     WIRE_EFFECT_LIVE, /* set the life of a key that is there, and leave its value */
+    WIRE_EFFECT_SCAN, /* answer a page of a range; only if no effect writes */
     WIRE_EFFECT_KINDS
 };
 
@@ -56,11 +57,12 @@ enum wire_effect_kind {
 struct wire_effect {
     enum wire_effect_kind kind; /* what is done */
     struct span key;            /* to which key */
-    struct span value;          /* of PUT */
+    struct span value;          /* of PUT and SCAN */
     int64_t amount;             /* of ADD; of LIVE: see WIRE_RENEWAL */
     uint64_t life;              /* of PUT, ADD and LIVE: milliseconds, or one of the two above */
 };
 
+/* It takes over 100 KB: set the counts, and do not zero or copy it for each call. */
 struct wire_check {
     size_t guard_count;                              /* how many are filled in */
     struct wire_guard guards[WIRE_CHECK_KEYS_MAX];   /* in order */
@@ -70,7 +72,7 @@ struct wire_check {
 
 static inline bool wire_effect_changes(enum wire_effect_kind kind)
 {
-    return kind != WIRE_EFFECT_GET;
+    return kind != WIRE_EFFECT_GET && kind != WIRE_EFFECT_SCAN;
 }
 
 /* Returns NULL if the check is valid, else a message that says what is wrong. */
@@ -80,6 +82,14 @@ bool wire_check_changes(const struct wire_check *check);
 bool wire_check_is_renewal(const struct wire_check *check);
 /* The keys of guards and effects: index counts up from 0, false at the end. */
 bool wire_check_key(const struct wire_check *check, size_t index, struct span *key);
+/* Finds the next range among guards and effects, from *index on, and moves *index behind it. Returns
+ * false at the end. */
+bool wire_check_next_range(const struct wire_check *check, size_t *index, struct wire_range *range);
+/* Returns true if the key at that index is the first one of a range. */
+bool wire_check_is_range(const struct wire_check *check, size_t index);
+bool wire_check_has_ranges(const struct wire_check *check);
+/* Returns true if it has ranges, or more keys than a group without the feature RANGES takes. */
+bool wire_check_needs_ranges(const struct wire_check *check);
 
 void wire_check_encode(const struct wire_check *check, struct wire_writer *out);
 /* Also MALFORMED where wire_check_fault finds something. Spans point into bytes. */
@@ -93,7 +103,7 @@ enum wire_check_outcome {
     WIRE_CHECK_NOT_HELD,  /* guard `which` failed */
     WIRE_CHECK_NO_NUMBER, /* effect `which` adds to something that is no whole number of 64 bits */
     WIRE_CHECK_OUT_OF_RANGE, /* the sum of effect `which` overflows 64 bits */
-    WIRE_CHECK_TOO_LARGE,    /* effect `which` makes the answer too large */
+    WIRE_CHECK_TOO_LARGE,    /* effect `which` makes the answer or the copies too large */
     WIRE_CHECK_OUTCOMES
 };
 
@@ -101,8 +111,8 @@ struct wire_item {
     bool found;        /* the key was there before */
     uint64_t version;  /* its version now; 0: none */
     uint64_t life;     /* milliseconds that it has left; 0: it stays */
-    bool has_value;    /* set for ADD; for GET and the failed guard if found */
-    struct span value; /* the value then; of ADD the sum, in decimal */
+    bool has_value;    /* set for ADD and SCAN; for GET and the failed guard if found */
+    struct span value; /* the value then; of ADD the sum, in decimal; of SCAN the page */
 };
 
 /* Returns true if the guard holds for that item, which must have its value. */

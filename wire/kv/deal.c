@@ -49,7 +49,7 @@ static void code_try(struct wire_codec codec, struct wire_try *try)
     wire_code_array(codec, 5);
     code_deal(codec, &try->deal);
     wire_code_bool(codec, &try->patient);
-    wire_code_bin(codec, &try->part, WIRE_COMMAND_BYTES_MAX);
+    wire_code_bin(codec, &try->part, WIRE_LARGE_COMMAND_BYTES_MAX);
 }
 
 WIRE_ENCODER(wire_try_encode, wire_try, code_try)
@@ -117,8 +117,8 @@ static void code_decide(struct wire_codec codec, struct wire_decide *decide)
     WIRE_CODE_UINT(codec, decide->which, WIRE_CHECK_KEYS_MAX - 1);
     wire_code_bin(codec, &decide->guards, WIRE_CHECK_KEYS_MAX);
     wire_code_bin(codec, &decide->effects, WIRE_CHECK_KEYS_MAX);
-    wire_code_bin(codec, &decide->items, WIRE_COMMAND_BYTES_MAX);
-    wire_code_bin(codec, &decide->part, WIRE_COMMAND_BYTES_MAX);
+    wire_code_bin(codec, &decide->items, WIRE_LARGE_COMMAND_BYTES_MAX);
+    wire_code_bin(codec, &decide->part, WIRE_LARGE_COMMAND_BYTES_MAX);
 }
 
 WIRE_ENCODER(wire_decide_encode, wire_decide, code_decide)

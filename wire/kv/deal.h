@@ -80,6 +80,13 @@ static inline bool wire_partitions_has(const struct wire_partitions *self, uint3
 {
     return (self->bits[partition / 64] >> partition % 64 & 1) != 0;
 }
+static inline size_t wire_partitions_count(const struct wire_partitions *self)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < sizeof self->bits / sizeof *self->bits; i++)
+        count += (size_t)__builtin_popcountll(self->bits[i]);
+    return count;
+}
 
 enum { WIRE_PARTITIONS_VALUES = WIRE_PARTITION_COUNT_MAX / 64 };
 /* A set takes WIRE_PARTITIONS_VALUES values of a list. */

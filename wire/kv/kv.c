@@ -52,12 +52,14 @@ static uint32_t call_values(enum wire_kv_op op)
     }
 }
 
-/* SCAN has two more in its longer form, and a third if it names a share. */
-enum { LONG_SCAN_VALUES = 6, SHARE_SCAN_VALUES = 7 };
+/* SCAN has two more in its longer form, a third if it names a share, and a fourth if it is in reverse. */
+enum { LONG_SCAN_VALUES = 6, SHARE_SCAN_VALUES = 7, REVERSE_SCAN_VALUES = 8 };
 
-static bool is_long(const struct wire_kv_call *call)
+static uint32_t encoded_values(const struct wire_kv_call *call)
 {
-    return call->op == WIRE_KV_SCAN && (call->limit != 0 || call->keys_only || call->share != 0);
+    if (call->op == WIRE_KV_SCAN && (call->reverse || call->share != 0))
+        return call->reverse ? REVERSE_SCAN_VALUES : SHARE_SCAN_VALUES;
+    return call->op == WIRE_KV_SCAN && (call->limit != 0 || call->keys_only) ? LONG_SCAN_VALUES : call_values(call->op);
 }
 
 static bool is_all_text(const struct wire_kv_call *call)
@@ -103,26 +105,28 @@ uint64_t wire_kv_needs(struct span body)
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out)
 {
-    bool names_share = is_long(call) && call->share != 0;
-    wire_write_array(out, names_share ? SHARE_SCAN_VALUES : is_long(call) ? LONG_SCAN_VALUES : call_values(call->op));
+    const uint32_t values = encoded_values(call);
+    wire_write_array(out, values);
     wire_write_uint(out, is_all_text(call) && !call->peeks ? call->op : call->op | WIRE_KV_ANY);
     wire_write_bin(out, wire_kv_has_form(call->op) ? call->value : call->key);
     if (call_values(call->op) >= 3)
         wire_write_bin(out, call->value);
     if (call->op == WIRE_KV_SCAN)
         wire_write_bool(out, call->after);
-    if (is_long(call)) {
+    if (values >= LONG_SCAN_VALUES) {
         wire_write_uint(out, call->limit);
         wire_write_bool(out, call->keys_only);
     }
-    if (names_share)
+    if (values >= SHARE_SCAN_VALUES)
         wire_write_uint(out, call->share);
+    if (values == REVERSE_SCAN_VALUES)
+        wire_write_bool(out, true);
 }
 
 /* The writer borrows the buf's bytes, and never has to grow. */
 struct buf *wire_kv_call_to_buf(const struct wire_kv_call *call)
 {
-    enum { FRAMING_BYTES = 48 }; /* an array, two bins, three numbers and two bools take 40 at most */
+    enum { FRAMING_BYTES = 48 }; /* an array, two bins, three numbers and three bools take 41 at most */
     struct wire_writer out = {.capacity = call->key.size + call->value.size + FRAMING_BYTES};
     struct buf *buf = buf_new(out.capacity, &out.data);
     wire_kv_call_encode(call, &out);
@@ -163,6 +167,10 @@ static enum wire_error judge_check(struct wire_kv_call *call, struct wire_check 
 {
     if (wire_check_decode(call->value, check) != WIRE_OK || wire_check_changes(check) != (call->op == WIRE_KV_CHECK))
         return WIRE_MALFORMED;
+    struct wire_range range;
+    for (size_t i = 0; wire_check_next_range(check, &i, &range);)
+        if (range.share != 0) /* only a coordinator splits a range */
+            return WIRE_MALFORMED;
     wire_check_key(check, 0, &call->key);
     return WIRE_OK;
 }
@@ -225,14 +233,16 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     uint32_t values = wire_read_array(&in);
     unsigned code = (unsigned)wire_read_uint(&in, WIRE_KV_ANY | (WIRE_KV_ANY - 1));
     read.op = (enum wire_kv_op)(code & ~(unsigned)WIRE_KV_ANY);
-    bool long_scan = read.op == WIRE_KV_SCAN && (values == LONG_SCAN_VALUES || values == SHARE_SCAN_VALUES);
+    bool long_scan = read.op == WIRE_KV_SCAN && values >= LONG_SCAN_VALUES && values <= REVERSE_SCAN_VALUES;
     if (in.bad || read.op >= WIRE_KV_OPS || (values != call_values(read.op) && !long_scan))
         return WIRE_MALFORMED;
     if (wire_kv_has_form(read.op)) {
         read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
-        read.value = wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX);
+        read.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
         if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
             return WIRE_MALFORMED;
+        read.needs_ranges =
+            bytes.size > WIRE_COMMAND_BYTES_MAX || (wire_kv_has_check(read.op) && wire_check_needs_ranges(check));
         *call = read;
         return WIRE_OK;
     }
@@ -243,7 +253,9 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         read.after = wire_read_bool(&in);
         read.limit = long_scan ? wire_read_uint(&in, UINT64_MAX) : 0;
         read.keys_only = long_scan && wire_read_bool(&in);
-        read.share = values == SHARE_SCAN_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
+        read.share = values >= SHARE_SCAN_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
+        read.needs_ranges = values == REVERSE_SCAN_VALUES;
+        read.reverse = read.needs_ranges && wire_read_bool(&in);
         ok = ok && wire_kv_key_ok(read.value);
     } else if (values == 3) {
         read.value = wire_read_bin(&in, WIRE_VALUE_BYTES_MAX);

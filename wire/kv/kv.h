@@ -10,6 +10,7 @@
  *
  *     command  [op, key]  [op, key, value]  [SCAN, from, to, after]  [CHECK, LOOK, FILL or TRY ..., body]  [SWEEP, keys]
  *              [SCAN, from, to, after, limit, keys only]  [SCAN, from, to, after, limit, keys only, share]
+ *              [SCAN, from, to, after, limit, keys only, share, reverse]
  *     answer   PUT, DELETE, SWEEP: [found]    SWAP, GET, FILL: [nil] or [value]    SCAN: [more, key, value, ...]
  *
  * Older programs refuse the longer form of SCAN, which asks for less; who sent it asks in the shorter one then.
@@ -31,6 +32,7 @@
 #include "wire/base/item.h"
 #include "wire/base/pack.h"
 #include "wire/kv/operations.h"
+#include "wire/kv/range.h"
 
 struct wire_check;
 struct wire_question;
@@ -39,12 +41,19 @@ struct wire_kv_call {
     enum wire_kv_op op;
     struct span key;   /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys, told by the body; of FILL and deals: none */
     struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL, WATCH, deals and moves: the body; of SWEEP: the keys */
-    bool after;        /* of SCAN: without `from` itself, to go on behind a page */
+    bool after;        /* of SCAN: without the key at which it begins, to go on behind a page */
+    bool reverse;      /* of SCAN: it begins at `to` */
     uint64_t limit;    /* of SCAN: a page ends after so many pairs, too; 0: it does not */
     bool keys_only;    /* of SCAN: the values are left out, as if they were empty */
     uint64_t share;    /* of SCAN: the hash slots that the client expects there (wire/kv/move.h) */
     bool peeks;        /* of LOOK: it needs no feature */
+    bool needs_ranges; /* set by the decoder: it needs the feature RANGES, beside those of wire_kv_needs */
 };
+
+static inline struct wire_bounds wire_kv_bounds(const struct wire_kv_call *scan)
+{
+    return (struct wire_bounds){scan->key, scan->value, scan->reverse, scan->after};
+}
 
 #define WIRE_KV_ANY 0x20 /* added to an op: the keys and the value may be any bytes; to LOOK: it peeks */
 

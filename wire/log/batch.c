@@ -63,7 +63,7 @@ static void read_command(struct wire_reader *in, struct wire_command *command)
     command->session = wire_read_uint(in, UINT64_MAX);
     command->number = wire_read_uint(in, WIRE_CALL_NUMBER_MAX);
     command->lowest = wire_read_uint(in, WIRE_CALL_NUMBER_MAX);
-    command->body = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
+    command->body = wire_read_bin(in, WIRE_LARGE_COMMAND_BYTES_MAX);
     if (command->kind == WIRE_CALL_USE && (command->number & ~(uint64_t)WIRE_FEATURES_KNOWN) != 0)
         in->bad = true; /* what follows may hold what this program cannot apply */
 }

@@ -37,7 +37,8 @@
     X(TRIM,                                                                                        \
       20) /* a full session table drops large answers, not sessions (smr/applier/session.h) */     \
     X(DATES, 21)    /* of managers: the order SET of the access list (wire/auth/access.h) */       \
-    X(RENEWALS, 22) /* a renewal keeps its pair's version (wire/kv/check.h) */
+    X(RENEWALS, 22) /* a renewal keeps its pair's version (wire/kv/check.h) */                     \
+    X(RANGES, 23)   /* reverse scans; ranges, and over 64 keys, in a CHECK (wire/kv/range.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -64,7 +65,7 @@ enum {
     /* Commit 3015e02. */
     WIRE_FEATURES_FORMAT_6 = WIRE_FEATURES_FORMAT_4 | WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS |
                              WIRE_FEATURE_SHAPE | WIRE_FEATURE_SLOTS,
-    /* Commit f13f9c0. A new group begins with these, and uses a later one once a call needs it. */
+    /* Commit f13f9c0. */
     WIRE_FEATURES_FORMAT_8 = WIRE_FEATURES_FORMAT_6 | WIRE_FEATURE_LIFE_CYCLE | WIRE_FEATURE_WAITS |
                              WIRE_FEATURE_RESTORE,
     /* Commit 744dade. */
@@ -72,5 +73,9 @@ enum {
                              WIRE_FEATURE_COMPARE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES |
                              WIRE_FEATURE_MANAGERS,
 };
+
+/* A new group begins with these, so that its clients' calls need only a majority. It uses any other
+ * feature once a call asks for it. */
+enum { WIRE_FEATURES_FOUNDED = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_RANGES };
 
 #endif

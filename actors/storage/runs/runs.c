@@ -5,6 +5,7 @@
 
 #include "actors/storage/database.h"
 #include "smr/machine.h"
+#include "wire/kv/range.h"
 
 enum { HASH_BYTES = 8 };
 
@@ -221,10 +222,40 @@ static int seek(struct runs_source *source, struct span from, bool after)
     return code;
 }
 
-/* Of equal keys the newest comes first. */
-static bool comes_first(const struct runs_source *one, const struct runs_source *other)
+/* Each run begins with its list, so a step back never reaches another run's number. */
+static int move_back(struct runs_source *source, MDB_cursor_op how)
 {
-    int order = span_compare(one->key, other->key);
+    int code = mdb_cursor_get(source->cursor, &source->stored_key, &source->record, how);
+    if (code != 0)
+        return code == MDB_NOTFOUND && source->rank > 0 ? MDB_CORRUPTED : code;
+    source->key = database_span(source->stored_key);
+    if (source->rank == 0)
+        return 0;
+    if (runs_number_of(source->key) + UINT64_C(1) != source->rank)
+        return MDB_CORRUPTED;
+    source->key = without_number(source->key);
+    return source->key.size == 0 ? MDB_NOTFOUND : 0;
+}
+
+/* Steps back from the first key that is too high, or else from the end of the source. */
+static int seek_back(struct runs_source *source, struct span from, bool after)
+{
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    int code = seek(source, from, !after);
+    if (code == MDB_NOTFOUND && source->rank > 0) {
+        MDB_val next_run = database_val(runs_key((uint32_t)source->rank, span_of(NULL, 0), room));
+        code = mdb_cursor_get(source->cursor, &next_run, &source->record, MDB_SET_RANGE);
+    }
+    if (code != 0 && code != MDB_NOTFOUND)
+        return code;
+    return move_back(source, code == 0 ? MDB_PREV : MDB_LAST);
+}
+
+/* Of equal keys the newest comes first. */
+static bool comes_first(const struct runs_cursor *self, const struct runs_source *one,
+                        const struct runs_source *other)
+{
+    int order = wire_scan_order(self->reverse, one->key, other->key);
     return order < 0 || (order == 0 && one->rank > other->rank);
 }
 
@@ -232,8 +263,8 @@ static void sift_down(struct runs_cursor *self, size_t at)
 {
     struct runs_source *heap = self->heap;
     for (size_t child; (child = 2 * at + 1) < self->count; at = child) {
-        child += child + 1 < self->count && comes_first(&heap[child + 1], &heap[child]);
-        if (!comes_first(&heap[child], &heap[at]))
+        child += child + 1 < self->count && comes_first(self, &heap[child + 1], &heap[child]);
+        if (!comes_first(self, &heap[child], &heap[at]))
             return;
         struct runs_source parent = heap[at];
         heap[at] = heap[child];
@@ -250,15 +281,15 @@ static int add_source(struct runs_cursor *self, MDB_txn *txn, MDB_dbi table, uin
     if (code != 0)
         return code;
     self->count++;
-    code = seek(source, from, after);
+    code = (self->reverse ? seek_back : seek)(source, from, after);
     if (code != MDB_NOTFOUND)
         return code;
     mdb_cursor_close(self->heap[--self->count].cursor);
     return 0;
 }
 
-int runs_cursor_open(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
-                     struct span from, bool after)
+static int open_sources(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
+                        struct span from, bool after)
 {
     assert(runs_count(runs) <= RUNS_MAX);
     self->count = 0;
@@ -272,6 +303,20 @@ int runs_cursor_open(struct runs_cursor *self, const struct runs *runs, MDB_txn 
     return self->count == 0 ? MDB_NOTFOUND : 0;
 }
 
+int runs_cursor_open(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
+                     struct span from, bool after)
+{
+    self->reverse = false;
+    return open_sources(self, runs, txn, from, after);
+}
+
+int runs_cursor_open_reverse(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
+                             struct span from, bool after)
+{
+    self->reverse = true;
+    return open_sources(self, runs, txn, from, after);
+}
+
 int runs_cursor_next(struct runs_cursor *self)
 {
     struct runs_source *top = &self->heap[0];
@@ -279,7 +324,7 @@ int runs_cursor_next(struct runs_cursor *self)
     uint64_t rank;
     do {
         rank = top->rank;
-        int code = move(top, MDB_NEXT);
+        int code = self->reverse ? move_back(top, MDB_PREV) : move(top, MDB_NEXT);
         if (code == MDB_NOTFOUND) {
             mdb_cursor_close(top->cursor);
             *top = self->heap[--self->count];

@@ -84,6 +84,7 @@ struct runs_source {
 struct runs_cursor {
     struct runs_source heap[RUNS_MAX + 1]; /* heap[0] is the current pair */
     size_t count;                          /* sources that have not ended */
+    bool reverse;                          /* the keys descend */
 };
 
 /* Moves to the first key from `from` on, or behind it if `after`. Both functions return 0,
@@ -91,6 +92,9 @@ struct runs_cursor {
 int runs_cursor_open(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
                      struct span from, bool after);
 int runs_cursor_next(struct runs_cursor *self);
+/* As runs_cursor_open, for descending keys. */
+int runs_cursor_open_reverse(struct runs_cursor *self, const struct runs *runs, MDB_txn *txn,
+                             struct span from, bool after);
 void runs_cursor_close(struct runs_cursor *self);
 
 #endif

@@ -9,11 +9,11 @@ enum { READ_STEPS_MAX = 16 };
 
 /* The members so far. */
 struct plan {
-    uint64_t hashes[WIRE_CHECK_KEYS_MAX]; /* of their keys */
-    bool is_written[WIRE_CHECK_KEYS_MAX]; /* by key: its command may change it */
-    size_t key_count;                     /* how many */
-    size_t bytes;                         /* of their statements */
-    bool writes;                          /* one of them may change a key */
+    uint64_t hashes[WIRE_SMALL_CHECK_KEYS_MAX]; /* of their keys */
+    bool is_written[WIRE_SMALL_CHECK_KEYS_MAX]; /* by key: its command may change it */
+    size_t key_count;                           /* how many */
+    size_t bytes;                               /* of their statements */
+    bool writes;                                /* one of them may change a key */
 };
 
 static bool may_be_member(const struct execution *execution)
@@ -34,7 +34,7 @@ static bool collides(const struct plan *plan, const struct execution *next, bool
 /* Returns false if the execution does not fit. */
 static bool add(struct plan *plan, const struct execution *next)
 {
-    if (!may_be_member(next) || plan->key_count + next->pair_count > WIRE_CHECK_KEYS_MAX ||
+    if (!may_be_member(next) || plan->key_count + next->pair_count > WIRE_SMALL_CHECK_KEYS_MAX ||
         plan->bytes + next->said[0]->bytes > (size_t)WIRE_VALUE_BYTES_MAX)
         return false;
     bool writes = execution_has_flag(next, COMMAND_WRITES);

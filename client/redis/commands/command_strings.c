@@ -377,7 +377,7 @@ static void run_get(const struct run *run)
 /* A longer one takes a READ round, which counts the values as they come. */
 static bool ask_mget(const struct run *run)
 {
-    if (run_pair_count(run) > WIRE_CHECK_KEYS_MAX)
+    if (run_pair_count(run) > WIRE_SMALL_CHECK_KEYS_MAX)
         return false;
     for (size_t i = 0; i < run_pair_count(run); i++)
         run_pair(run, i)->ask = (struct ask){.gets = true};

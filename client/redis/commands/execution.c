@@ -59,7 +59,7 @@ static bool is_once(const struct execution *self)
 static bool is_atomic(const struct execution *self)
 {
     return is_once(self) ||
-           (self->pair_count <= WIRE_CHECK_KEYS_MAX && !self->is_split && !is_watch(self));
+           (self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX && !self->is_split && !is_watch(self));
 }
 
 static void begin_round(struct execution *self, enum execution_round round)

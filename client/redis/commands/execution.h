@@ -35,7 +35,7 @@
 #define EXECUTION_FLOOR_BYTES ((size_t)4 * 1024 * 1024)
 #define EXECUTION_ALL_BYTES_MAX ((size_t)256 * 1024 * 1024)
 #define EXECUTION_TOO_MANY_KEYS                                                                    \
-    "LIMIT nothing was changed: MULTI, WATCH, MSETNX and scripts take at most 64 keys; a "         \
+    "LIMIT nothing was changed: MULTI, WATCH, MSETNX and scripts take at most 1024 keys; a "       \
     "pipeline without MULTI takes any number"
 #define EXECUTION_NO_PAIR UINT32_MAX
 #define EXECUTION_MEMBERS_MAX 64 /* of an execution for several */
@@ -224,7 +224,7 @@ static inline bool execution_is_away(const struct execution *self)
 }
 /* On all keys. */
 struct execution *execution_new_walk(struct statement *said, struct cursors *cursors, bool is_3);
-/* Which pair has that key of the store; pair_count or more: none. */
+/* Which pair has that key of the store; EXECUTION_NO_PAIR: none. */
 uint32_t execution_find_key(const struct execution *self, struct span key);
 /* Begins what an EXEC has of these. */
 void execution_add_walks(struct execution *self, struct cursors *cursors);
@@ -281,8 +281,6 @@ struct run {
     const struct resp_answer *answer; /* where its answer goes */
 };
 
-/* Which pair has that key; EXECUTION_NO_PAIR: none. */
-uint32_t execution_find_pair(const struct execution *self, struct span key);
 /* The pair of the command's key number `index`, from 0. */
 struct pair *run_pair(const struct run *run, size_t index);
 size_t run_pair_count(const struct run *run);

@@ -16,8 +16,8 @@ static bool fits(const struct execution *self, const struct part *part, const st
 {
     bool is_alone = self->partitions == 0 || pair->ask.follows ||
                     (self->round == EXECUTION_READ && self->is_apart);
-    return !is_alone && part->count < WIRE_CHECK_KEYS_MAX &&
-           part->effects + effects_of(&pair->ask) <= WIRE_CHECK_KEYS_MAX &&
+    return !is_alone && part->count < WIRE_SMALL_CHECK_KEYS_MAX &&
+           part->effects + effects_of(&pair->ask) <= WIRE_SMALL_CHECK_KEYS_MAX &&
            part->bytes + pair->key.size + pair->ask.value.size <= (size_t)WIRE_VALUE_BYTES_MAX;
 }
 
@@ -41,7 +41,7 @@ bool execution_fits_one_call(const struct execution *self)
         bytes +=
             (effects_of(&pair->ask) + pair->ask.has_guard) * pair->key.size + pair->ask.value.size;
     }
-    return self->pair_count <= WIRE_CHECK_KEYS_MAX && effects <= WIRE_CHECK_KEYS_MAX &&
+    return self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX && effects <= WIRE_SMALL_CHECK_KEYS_MAX &&
            bytes <= (size_t)WIRE_CHECK_BYTES_MAX;
 }
 

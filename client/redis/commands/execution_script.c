@@ -18,27 +18,17 @@ struct named_key {
 
 /* --- pairs that no command names -------------------------------------------------------------- */
 
-uint32_t execution_find_pair(const struct execution *self, struct span key)
-{
-    for (uint32_t i = 0; i < self->pair_count; i++)
-        if (span_equal(self->pairs[i].key, key))
-            return i;
-    return EXECUTION_NO_PAIR;
-}
-
 /* The key has to stay where it is. */
 static uint32_t append_pair(struct execution *self, struct span key)
 {
     uint32_t count = self->pair_count;
-    struct pair *pairs = wire_alloc((count + 1) * sizeof *pairs);
-    if (count > 0)
-        memcpy(pairs, self->pairs, count * sizeof *pairs);
-    pairs[count] = (struct pair){.key = key, .hash = wire_hash(key)};
-    free(self->table); /* it has no room to grow, and scripts have few pairs */
+    bool is_inline = self->pairs == &self->one_pair;
+    self->pairs = wire_realloc(is_inline ? NULL : self->pairs, (count + 1) * sizeof *self->pairs);
+    if (is_inline)
+        self->pairs[0] = self->one_pair;
+    self->pairs[count] = (struct pair){.key = key, .hash = wire_hash(key)};
+    free(self->table); /* it has no room to grow */
     self->table = NULL;
-    if (self->pairs != &self->one_pair)
-        free(self->pairs);
-    self->pairs = pairs;
     return self->pair_count++;
 }
 
@@ -200,7 +190,7 @@ static bool read_pairs(struct execution *self, struct wire_reader *order, uint32
     for (uint32_t i = 0; i < *count && i < WIRE_CHECK_KEYS_MAX; i++) {
         wire_read_array_of(order, 4);
         struct span key = wire_read_bin(order, WIRE_KEY_BYTES_MAX);
-        places[i] = execution_find_pair(self, key);
+        places[i] = execution_find_key(self, key);
         if (places[i] == EXECUTION_NO_PAIR)
             places[i] = append_pair(self, key);
         struct pair *pair = &self->pairs[places[i]];
@@ -309,11 +299,11 @@ static bool take_wants(struct execution *self, struct wire_reader *report)
         struct span key = wire_read_bin(report, WIRE_KEY_BYTES_MAX);
         if (report->bad || !wire_kv_key_ok(key))
             return false;
-        if (execution_find_pair(self, key) == EXECUTION_NO_PAIR)
+        if (execution_find_key(self, key) == EXECUTION_NO_PAIR)
             append_pair(self, name_key(self, key));
     }
     if (self->pair_count > WIRE_CHECK_KEYS_MAX)
-        self->fault = "LIMIT nothing was changed: a script uses at most 64 keys";
+        self->fault = "LIMIT nothing was changed: a script uses at most 1024 keys";
     self->is_broken = true;
     return count > 0;
 }

@@ -124,7 +124,7 @@ static void add_listed(struct execution *self, const struct walk *walk)
     if (self->pair_count > WIRE_CHECK_KEYS_MAX)
         self->fault =
             "LIMIT nothing was changed: between MULTI and EXEC FLUSHDB and FLUSHALL remove at "
-            "most 64 keys, those of the other commands among them";
+            "most 1024 keys, those of the other commands among them";
 }
 
 bool execution_list_keys(struct execution *self, const struct execution_place *place)

@@ -33,7 +33,7 @@ struct gather {
 struct gather *gather_new(void)
 {
     struct gather *self = wire_calloc(1, sizeof *self);
-    self->width = WIRE_CHECK_KEYS_MAX;
+    self->width = WIRE_SMALL_CHECK_KEYS_MAX;
     return self;
 }
 
@@ -168,7 +168,7 @@ static bool has_values(struct gather *self, const struct client_done *done,
     *items = wire_checked_open(done->value, &outcome, &which);
     if (outcome != WIRE_CHECK_HELD)
         self->width = self->width / 2 < WIDTH_MIN ? WIDTH_MIN : self->width / 2;
-    else if (self->width < WIRE_CHECK_KEYS_MAX && done->value.size < WIDENS_BYTES)
+    else if (self->width < WIRE_SMALL_CHECK_KEYS_MAX && done->value.size < WIDENS_BYTES)
         self->width *= 2;
     return outcome == WIRE_CHECK_HELD;
 }

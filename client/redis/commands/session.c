@@ -30,6 +30,8 @@ void session_forget(struct session *self)
     for (size_t i = 0; i < self->kept_count; i++)
         statement_free(&self->kept[i]);
     free(self->kept);
+    free(self->keys);
+    self->keys = NULL;
     execution_free_watches(&self->watches, self->watch_count);
     self->kept = NULL;
     self->refusal[0] = '\0';
@@ -125,6 +127,14 @@ static void refuse(struct session *self, const char *code, const char *text,
     self->is_spoiled |= self->in_multi;
 }
 
+/* Returns the array with room for one more element. It is full if `count` is 0 or a power of two. */
+static void *grow(void *array, size_t count, size_t element_bytes)
+{
+    if ((count & (count - 1)) != 0)
+        return array;
+    return wire_realloc(array, (count == 0 ? 1 : 2 * count) * element_bytes);
+}
+
 /* Returns false if the transaction would have too many keys with this one. */
 static bool count_key(struct session *self, struct span key)
 {
@@ -134,6 +144,7 @@ static bool count_key(struct session *self, struct span key)
             return true;
     if (self->key_count == WIRE_CHECK_KEYS_MAX)
         return false;
+    self->keys = grow(self->keys, self->key_count, sizeof *self->keys);
     self->keys[self->key_count++] = hash;
     return true;
 }
@@ -165,9 +176,7 @@ static const char *keep_problem(struct session *self, const struct statement *sa
 
 static void keep(struct session *self, struct statement *said, const struct resp_answer *answer)
 {
-    if ((self->kept_count & (self->kept_count - 1)) == 0) /* none, or a power of two: full */
-        self->kept = wire_realloc(self->kept, (self->kept_count == 0 ? 1 : 2 * self->kept_count) *
-                                                  sizeof(struct statement *));
+    self->kept = grow(self->kept, self->kept_count, sizeof(struct statement *));
     if (strcmp(said->command->name, "select") == 0)
         database_read(said->words[1], &self->kept_database);
     self->kept[self->kept_count++] = said;
@@ -212,8 +221,7 @@ static void add_watch(struct session *self, const struct pair *pair)
             return;
     if (self->watch_count > WIRE_CHECK_KEYS_MAX)
         return;
-    if (self->watches == NULL)
-        self->watches = wire_alloc((WIRE_CHECK_KEYS_MAX + 1) * sizeof *self->watches);
+    self->watches = grow(self->watches, self->watch_count, sizeof *self->watches);
     struct watch *watch = &self->watches[self->watch_count++];
     memcpy(watch->key, pair->key.data, pair->key.size);
     watch->size = pair->key.size;

@@ -95,14 +95,13 @@ struct session {
     bool is_spoiled;        /* one of them was none: EXEC will do nothing */
     char refusal
         [SESSION_REFUSAL_BYTES]; /* why madkv-redis spoiled it where Redis would not; or "" */
-    uint64_t
-        keys[WIRE_CHECK_KEYS_MAX]; /* hashes of the keys of these commands and of the watches */
-    size_t key_count;              /* how many */
-    struct statement **kept;       /* since MULTI; owned */
-    size_t kept_count;             /* how many */
-    size_t kept_bytes;             /* of them */
-    struct watch *watches;         /* by WATCH; owned */
-    size_t watch_count;            /* how many */
+    uint64_t *keys;          /* hashes of the keys of these commands and of the watches; owned */
+    size_t key_count;        /* how many */
+    struct statement **kept; /* since MULTI; owned */
+    size_t kept_count;       /* how many */
+    size_t kept_bytes;       /* of them */
+    struct watch *watches;   /* by WATCH; owned */
+    size_t watch_count;      /* how many */
 };
 
 void session_begin(struct session *self, const struct host *host, uint64_t number);

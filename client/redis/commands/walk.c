@@ -392,13 +392,14 @@ static size_t write_keys(const struct walk *self, const struct execution *execut
                          const struct resp_answer *answer)
 {
     struct wire_reader keys = wire_reader_of(wire_writer_span(&self->keys));
-    uint64_t seen = 0; /* EXEC has at most WIRE_CHECK_KEYS_MAX pairs */
+    bool seen[WIRE_CHECK_KEYS_MAX] = {0}; /* by pair of the EXEC */
     size_t count = 0;
     while (keys.at < keys.end) {
         struct span key = wire_read_bin(&keys, WIRE_KEY_BYTES_MAX);
         uint32_t at = execution == NULL ? 0 : execution_find_key(execution, key);
         bool is_pair = execution != NULL && at < execution->pair_count;
-        seen |= is_pair ? UINT64_C(1) << at : 0;
+        if (is_pair)
+            seen[at] = true;
         if (is_pair && !execution->pairs[at].found)
             continue;
         if (answer != NULL && (only == SIZE_MAX || only == count))
@@ -407,7 +408,7 @@ static size_t write_keys(const struct walk *self, const struct execution *execut
     }
     for (uint32_t i = 0; execution != NULL && i < execution->pair_count; i++) {
         const struct pair *pair = &execution->pairs[i];
-        if (!pair->found || (seen >> i & 1) != 0 || !fits(self, pair->key))
+        if (!pair->found || seen[i] || !fits(self, pair->key))
             continue;
         if (answer != NULL && (only == SIZE_MAX || only == count))
             resp_write_string(answer, database_strip(pair->key));

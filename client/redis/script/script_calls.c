@@ -115,7 +115,7 @@ static bool find_pairs(struct execution *execution, const struct statement *said
     bool has_all = true;
     for (size_t i = 0; i < statement_key_count(said); i++) {
         struct span key = statement_stored_key(said, i);
-        said->pairs[i] = execution_find_pair(execution, key);
+        said->pairs[i] = execution_find_key(execution, key);
         if (said->pairs[i] == EXECUTION_NO_PAIR)
             execution_want_key(execution, key);
         has_all &= said->pairs[i] != EXECUTION_NO_PAIR;

@@ -42,7 +42,7 @@ attempt(fn() => $redis->eval("redis.call('set', 'ann', 1) redis.pcall('rpush', '
 attempt(fn() => $redis->set('ann', str_repeat('x', 2000000)));
 attempt(function () use ($redis) { $cursor = null; return $redis->sScan('set', $cursor); });
 attempt(fn() => $redis->get('ann'));
-attempt(fn() => set_many(65, 'x'));
+attempt(fn() => set_many(1025, 'x'));
 connect();
 attempt(fn() => set_many(20, str_repeat('x', 60000)));
 connect();
@@ -60,7 +60,7 @@ import re, sys, redis
 client = redis.Redis(port=int(sys.argv[1]), decode_responses=True)
 def set_many():
     batch = client.pipeline()
-    for i in range(65): batch.set(f"k{i}", 1)
+    for i in range(1025): batch.set(f"k{i}", 1)
     batch.execute()
 for call in (lambda: client.rpush("jobs", 1), lambda: client.hgetall("hash"), set_many,
              lambda: client.eval("redis.call('set', 'ann', 1) redis.pcall('rpush', 'jobs', 1)", 0),
@@ -70,7 +70,7 @@ for call in (lambda: client.rpush("jobs", 1), lambda: client.hgetall("hash"), se
 """
 NODE = r"""
 const port = Number(process.argv[2]), script = "redis.call('set', 'ann', 1) redis.pcall('rpush', 'jobs', 1)";
-const setMany = (batch) => { for (let i = 0; i < 65; i++) batch.set(`k${i}`, "1"); return batch.exec(); };
+const setMany = (batch) => { for (let i = 0; i < 1025; i++) batch.set(`k${i}`, "1"); return batch.exec(); };
 async function attempt(client, calls) {
     for (const call of calls) await call().catch(async (error) => {
         const texts = [error, ...error.previousErrors ?? []].map((one) => one.message).join();
@@ -90,7 +90,7 @@ RUBY = r"""
 require "redis"
 client = Redis.new(port: ARGV[0].to_i)
 [-> { client.rpush("jobs", 1) }, -> { client.hgetall("hash") },
- -> { client.multi { |batch| 65.times { |i| batch.set("k#{i}", 1) } } },
+ -> { client.multi { |batch| 1025.times { |i| batch.set("k#{i}", 1) } } },
  -> { client.eval("redis.call('set', 'ann', 1) redis.pcall('rpush', 'jobs', 1)") },
  -> { client.multi { |batch| batch.set("ann", 1); batch.rpush("jobs", 1) } }].each do |call|
   call.call

@@ -371,7 +371,7 @@ LIMITS = (
     ("local t, x = {}, ('x'):rep(1e6) for i = 1, 99 do t[i] = x end redis.call('mset', 'a', unpack(t))", "16 MiB"),
     ("return ('a'):rep(1e6):match(('a?'):rep(1e6))", "at most 5000 repetitions"),
     ("local t = {} t[1] = t return t", "at most 100 levels"),
-    ("for i = 1, 65 do redis.pcall('get', i) end", "at most 64 keys"),
+    ("local t = {} for i = 1, 1025 do t[i] = i end redis.pcall('mget', unpack(t))", "at most 1024 keys"),
     ("return redis.call('set', 'a', ('x'):rep(1048577))", "a value has at most 1 MiB"),
     ("return redis.call('get', ('x'):rep(512))", "a key has 1 to 511 bytes"),
 )

@@ -386,14 +386,14 @@ def test_redis_pipelines_of_any_depth_are_answered(place):
 def test_redis_exec_refuses_more_keys_than_can_change_at_once(place):
     """Programs send such pipelines unasked, as redis-py does: they have to hear what helps."""
     with alone(place) as port, Speaker(port) as speaker:
-        for count in (64, 65):
+        for count in (1024, 1025):
             speaker.call("MULTI")
             for number in range(count):
                 speaker.call("SET", f"k{number}", count)
             answer = speaker.call("EXEC")
-            is_right = answer == ["OK"] * 64 if count == 64 else "a pipeline without MULTI takes any" in str(answer)
+            is_right = answer == ["OK"] * 1024 if count == 1024 else "pipeline without MULTI takes any" in str(answer)
             require(is_right, f"EXEC of {count} keys was answered {answer}")
-        require(speaker.call("MGET", "k0", "k64") == [b"64", None], "the EXEC that was refused changed something")
+        require(speaker.call("MGET", "k0", "k1024") == [b"1024", None], "the refused EXEC changed something")
 
 
 def test_redis_commands_take_as_many_keys_as_they_have_words(place):

@@ -232,6 +232,41 @@ static bool visit(void *context, struct span key, struct span value)
     return --walk->left > 0;
 }
 
+static bool skips_none(void *context, struct span key)
+{
+    (void)context, (void)key;
+    return false;
+}
+
+/* Here `next` is one more than the next key. */
+static void skip_absent_down(struct walk *walk)
+{
+    while (walk->next > 0 && walk->model->versions[walk->next - 1] == 0)
+        walk->next--;
+}
+
+static bool visit_down(void *context, struct span key, struct span value)
+{
+    struct walk *walk = context;
+    skip_absent_down(walk);
+    if (walk->next-- == 0)
+        ck_abort_msg("found '%.6s' below the first key", (const char *)key.data);
+    bool goes_on = visit(walk, key, value);
+    walk->next--;
+    return goes_on;
+}
+
+static void assert_reverse_scan(unsigned from, bool after, unsigned count)
+{
+    char key[WIRE_KEY_BYTES_MAX];
+    struct walk walk = {.model = &state.model, .next = from + !after, .left = count};
+    state.base->ops->scan_reverse(state.base->self, state_key(from, key), after, skips_none,
+                                  visit_down, &walk);
+    skip_absent_down(&walk);
+    if (walk.left > 0 && walk.next > 0)
+        ck_abort_msg("the reverse scan ended before key %u", walk.next - 1);
+}
+
 void state_assert_scan(unsigned from, bool after, unsigned count)
 {
     char key[WIRE_KEY_BYTES_MAX];
@@ -240,6 +275,7 @@ void state_assert_scan(unsigned from, bool after, unsigned count)
     skip_absent(&walk);
     if (walk.left > 0 && walk.next < MODEL_KEYS)
         ck_abort_msg("the scan ended before key %u", walk.next);
+    assert_reverse_scan(from, after, count);
 }
 
 void state_assert_view(void *view, const struct model *then)
@@ -265,6 +301,7 @@ void state_assert(void)
         state_assert_scan(i, i % 2 == 0, 3);
         state_assert_scan(i + 1, i % 2 == 0, 3);
     }
+    assert_reverse_scan(MODEL_KEYS - 1, false, 30);
     state_assert_view(state.base->ops->view_open(state.base->self), &state.model);
 }
 

@@ -339,7 +339,7 @@ TEST_LOOP(test_program_names_what_was_given_in_place_of_one_call, 0, 2)
     struct child child = start_call(fake, words[_i], NULL, NULL);
     char output[OUTPUT_MAX], errors[OUTPUT_MAX], given[200];
     ck_assert_int_eq(end(&child, output, errors), 2);
-    snprintf(given, sizeof(given), "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, txn, lock, lease, holders, dump or load", words[_i]);
+    snprintf(given, sizeof(given), "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, txn, lock, lease, holders, count, dump or load", words[_i]);
     ck_assert_ptr_nonnull(strstr(errors, given));
     ck_assert_ptr_null(strstr(errors, "STOP"));
     fake_stop(&fake);

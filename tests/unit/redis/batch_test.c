@@ -71,7 +71,7 @@ TEST(test_batch_has_at_most_the_keys_of_a_transaction)
     char lines[1024] = "";
     for (int i = 0; i < 40; i++)
         snprintf(lines + strlen(lines), sizeof lines - strlen(lines), "DEL a%d b%d|", i, i);
-    ck_assert_uint_eq(plan(1, lines), WIRE_CHECK_KEYS_MAX / 2);
+    ck_assert_uint_eq(plan(1, lines), WIRE_SMALL_CHECK_KEYS_MAX / 2);
 }
 
 /* a and c are in one of two partitions, b in the other. */

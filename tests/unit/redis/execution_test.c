@@ -363,14 +363,18 @@ TEST(test_execution_runs_a_script_again_when_a_pair_changed_that_it_only_read)
     expect("GET c", "$1\r\n1\r\n", "get ");
 }
 
+#define GET_MANY                                                                                   \
+    "\"local t = {} for i = 1, ARGV[1] do t[i] = i end return #redis.call('mget', unpack(t))\""
+
 TEST(test_execution_reads_all_anew_for_keys_that_a_script_does_not_name)
 {
     expect("SET a 1", "+OK\r\n", "put ");
     expect("EVAL " COPY_A " 0", "$-1\r\n", "script look script look script check ");
     expect("GET c", "$1\r\n1\r\n", "get ");
     expect("EVAL \"for i = 1, 64 do redis.call('get', i) end return 1\" 0", ":1\r\n", NULL);
-    expect("EVAL \"for i = 1, 65 do redis.call('get', i) end return 1\" 0",
-           "-LIMIT nothing was changed: a script uses at most 64 keys\r\n", NULL);
+    expect("EVAL " GET_MANY " 0 1024", ":1024\r\n", NULL);
+    expect("EVAL " GET_MANY " 0 1025",
+           "-LIMIT nothing was changed: a script uses at most 1024 keys\r\n", NULL);
 }
 
 TEST(test_execution_never_runs_a_script_again_after_a_change_in_doubt)

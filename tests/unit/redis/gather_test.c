@@ -116,7 +116,7 @@ static bool end_next(struct client_done fate, enum wire_check_outcome outcome, s
 
 static void end_well(void)
 {
-    while (end_next((struct client_done){0}, WIRE_CHECK_HELD, WIRE_CHECK_KEYS_MAX))
+    while (end_next((struct client_done){0}, WIRE_CHECK_HELD, WIRE_SMALL_CHECK_KEYS_MAX))
         continue;
     ck_assert(!gather_is_due(gather));
 }
@@ -151,7 +151,7 @@ TEST(test_gather_asks_for_many_keys_at_once)
     expect_values(READS);
     ck_assert_uint_eq(looks, 4);
     ck_assert_uint_eq(gets, 0);
-    ck_assert_uint_eq(largest, WIRE_CHECK_KEYS_MAX);
+    ck_assert_uint_eq(largest, WIRE_SMALL_CHECK_KEYS_MAX);
 }
 
 TEST(test_gather_leaves_one_key_alone)
@@ -186,11 +186,11 @@ TEST(test_gather_has_reads_wait_for_company)
     give_up(&calls[0]);
     ck_assert(gather_next_call(gather, &place, &calls[2]));
     ck_assert_int_eq(calls[2].op, WIRE_KV_LOOK);
-    begin_between(5, 5 + WIRE_CHECK_KEYS_MAX);
+    begin_between(5, 5 + WIRE_SMALL_CHECK_KEYS_MAX);
     ck_assert(gather_next_call(gather, &place, &calls[3]));
     for (size_t i = 1; i < 4; i++)
         give_up(&calls[i]);
-    ck_assert_uint_eq(ends, 5 + WIRE_CHECK_KEYS_MAX);
+    ck_assert_uint_eq(ends, 5 + WIRE_SMALL_CHECK_KEYS_MAX);
 }
 
 TEST(test_gather_mixes_no_partitions)

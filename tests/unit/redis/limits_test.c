@@ -115,7 +115,7 @@ TEST(test_multi_refuses_the_command_with_one_key_too_many_and_all_after_it)
         snprintf(line, sizeof line, "SET k%d new", i);
         expect(line, "+QUEUED\r\n", "");
     }
-    expect("SET k64 new", "-" EXECUTION_TOO_MANY_KEYS "\r\n", "");
+    expect("SET k1024 new", "-" EXECUTION_TOO_MANY_KEYS "\r\n", "");
     expect("GET k1", "-" EXECUTION_TOO_MANY_KEYS "\r\n", "");
     expect("EXEC", "-EXECABORT Transaction discarded because of: " EXECUTION_TOO_MANY_KEYS "\r\n",
            "");

@@ -20,9 +20,13 @@
 #include "server/machine/kv_deal.h"
 #include "server/machine/kv_turn.h"
 #include "wire/base/hash.h"
+#include "wire/log/feature.h"
 
-enum { PARTS = 3, CALLS = 2, TRIES = 2, DEALS = CALLS * TRIES, BLOB = 112, ABSENT = 99, READS = 4 };
+enum { PARTS = 3, CALLS = 2, TRIES = 2, DEALS = CALLS * TRIES, BLOB = 128, ABSENT = 99, READS = 4 };
 enum { STATES_MAX = 1 << 20, PLACES = 1 << 21 };
+
+/* Beside the bits of `guards`: the call reads an empty range around these keys, and leaves them. */
+enum { AS_RANGE = 1 << PARTS };
 
 enum phase { NEW, ASKS, DECIDES, OVER };
 
@@ -58,6 +62,40 @@ static const struct scene {
     {"a reader of two calls", {0, 2}, {3, 7}, {0}, 1, 2, 0, false, true, false, false},
     {"one call that times out", {0}, {7}, {0}, 2, 3, 0, false, false, true, false},
     {"two patient calls that give up", {0, 1}, {3, 3}, {0}, 1, 2, 3, false, false, true, false},
+    {"a phantom", {0}, {3}, {AS_RANGE | 2}, 2, 2, 0, true, false, false, false},
+    {"write skew",
+     {0, 1},
+     {3, 3},
+     {AS_RANGE | 2, AS_RANGE | 1},
+     1,
+     2,
+     0,
+     true,
+     false,
+     false,
+     false},
+    {"write skew at home",
+     {1, 0},
+     {3, 3},
+     {AS_RANGE | 2, AS_RANGE | 1},
+     1,
+     2,
+     0,
+     true,
+     false,
+     false,
+     false},
+    {"patient ranges",
+     {0, 1},
+     {3, 3},
+     {AS_RANGE | 2, AS_RANGE | 1},
+     1,
+     1,
+     3,
+     true,
+     false,
+     true,
+     false},
     {"a home that retires", {2}, {3}, {0}, 2, 2, 0, false, false, false, true},
     {"a patient call of a home that retires", {2}, {3}, {2}, 2, 2, 1, true, false, true, true},
     {"a home that retires beside another", {2, 0}, {3, 3}, {0}, 1, 2, 0, false, false, false, true},
@@ -130,6 +168,7 @@ static void enter(const struct state *s, int p)
     char text[8];
     kv_store_clear(&store);
     store = empty;
+    store.features = (scene->guards[0] & AS_RANGE) != 0 ? WIRE_FEATURE_RANGES : 0;
     snprintf(text, sizeof text, "%d", s->value[p]);
     if (s->value[p] != ABSENT)
         kv_store_set(&store, key, span_text(text));
@@ -172,8 +211,15 @@ static struct kv_dealing dealing(int p)
                                .incarnation = is_new_incarnation(p)};
 }
 
-static int amount(int p)
+static bool reads_range(int call, int p)
 {
+    return (scene->guards[call] & AS_RANGE) != 0 && (scene->guards[call] >> p & 1) != 0;
+}
+
+static int amount(int call, int p)
+{
+    if (reads_range(call, p))
+        return 0;
     return p == 1 ? -1 : 1;
 }
 
@@ -184,11 +230,20 @@ static void write_part(int call, int p)
     check.guard_count = 0;
     check.effect_count = 1;
     check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_ADD, .key = key};
-    check.effects[0].amount = amount(p);
+    check.effects[0].amount = amount(call, p);
     if ((scene->guards[call] >> p & 1) != 0)
         check.guards[check.guard_count++] =
             (struct wire_guard){.kind = WIRE_GUARD_ABSENT, .key = key};
+    const struct wire_range range = {.bounds = {.from = span_text("a"), .to = span_text("m")}};
+    struct wire_writer bytes = {0};
+    if (reads_range(call, p)) {
+        wire_range_encode(&range, &bytes);
+        check.guards[0] =
+            (struct wire_guard){WIRE_GUARD_RANGE, range.bounds.from, 0, wire_writer_span(&bytes)};
+        check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_GET, .key = span_text("z")};
+    }
     wire_check_encode(&check, &inner);
+    wire_writer_free(&bytes);
 }
 
 static struct wire_deal name_of(const struct state *s, int t)
@@ -360,8 +415,11 @@ static void apply_decision(const struct state *s, int t)
         deal->sends_no = !deal->decided;
         leave(&next, home);
     }
+    const int other = 1 - call;
+    const bool is_second = s->result[other] == 1 + WIRE_CHECK_HELD;
     for (int p = 0; deal->decided && p < PARTS; p++)
-        if ((scene->guards[call] >> p & 1) != 0 && s->value[p] != ABSENT)
+        if ((scene->guards[call] >> p & 1) != 0 &&
+            (s->value[p] != ABSENT || (is_second && amount(other, p) != 0)))
             fail("a guard holds no more when its deal is decided");
     add(&next);
 }
@@ -525,7 +583,7 @@ static void check_end(const struct state *s)
         int sum = p == 1 && s->written ? 10 : 0;
         for (int c = 0; c < CALLS; c++)
             sum += s->result[c] == 1 + WIRE_CHECK_HELD && (scene->parts[c] >> p & 1) != 0
-                       ? amount(p)
+                       ? amount(c, p)
                        : 0;
         enter(s, p);
         if (store.deals.kept_count > 0)

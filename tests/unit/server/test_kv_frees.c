@@ -142,7 +142,7 @@ TEST(test_a_full_disk_takes_small_ttls_and_the_renewal_of_any_lease)
         uint64_t expiry; /* that they have */
         bool is_little;
     } cases[] = {
-        {WIRE_CHECK_KEYS_MAX, 100, 0, true},
+        {WIRE_SMALL_CHECK_KEYS_MAX, 100, 0, true},
         {1, 100000, 0, false},
         {1, sizeof value, 1000, true},
         {2, sizeof value, 1000, false},

@@ -185,7 +185,7 @@ static void scan_from(int at, bool after, unsigned wanted)
 {
     char key[TEXT_BYTES];
     struct expectation expected = {.next = after ? at + 1 : at, .wanted = wanted};
-    kv_store_scan(&world.store, key_of(at, key), after, span_of(NULL, 0), expect_pair, &expected);
+    kv_store_scan(&world.store, &(struct wire_bounds){.from = key_of(at, key), .after = after}, expect_pair, &expected);
     skip_absent(&expected);
     require(expected.wanted == 0 || expected.next == KEYS);
 }
@@ -329,7 +329,7 @@ static bool add_pair(void *context, struct span key, struct span value)
 static void assert_pairs(struct kv_store *store, const char *expected)
 {
     struct wire_writer out = {0};
-    kv_store_scan(store, span_of(NULL, 0), false, span_of(NULL, 0), add_pair, &out);
+    kv_store_scan(store, &(struct wire_bounds){0}, add_pair, &out);
     ck_assert_msg(span_equal(wire_writer_span(&out), span_text(expected)), "'%.*s', not '%s'",
                   (int)out.size, (const char *)out.data, expected);
     wire_writer_free(&out);

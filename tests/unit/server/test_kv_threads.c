@@ -95,7 +95,7 @@ static void check_all(void)
     unsigned expected = 0, found = 0;
     for (unsigned at = 0; at < KEYS; at++)
         expected += values[at] != 0;
-    kv_store_scan(&store, span_text("key"), false, span_of(NULL, 0), count_pair, &found);
+    kv_store_scan(&store, &(struct wire_bounds){.from = span_text("key")}, count_pair, &found);
     if (found != expected || store.records != expected)
         ck_abort_msg("%u pairs, expected %u", found, expected);
 }

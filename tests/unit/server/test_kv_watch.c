@@ -60,7 +60,7 @@ static void put(const char *key, const char *value)
 /* One command puts that value under each letter of `keys`, behind a k. */
 static void put_all(const char *keys, struct span value, uint64_t life)
 {
-    char names[WIRE_CHECK_KEYS_MAX][2];
+    char names[WIRE_SMALL_CHECK_KEYS_MAX][2];
     struct wire_check check = {.effect_count = strlen(keys)};
     struct wire_writer body = {0};
     for (size_t i = 0; i < check.effect_count; i++) {

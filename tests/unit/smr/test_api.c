@@ -233,7 +233,7 @@ TEST(test_api_refuses_what_is_no_call_of_its_machine)
     struct wire_message large = request(WIRE_CALL_WRITE, 99, "");
     uint8_t *fill;
     buf_unref(&large.payload);
-    large.payload = buf_new(WIRE_COMMAND_BYTES_MAX + 1, &fill);
+    large.payload = buf_new(WIRE_LARGE_COMMAND_BYTES_MAX + 1, &fill);
     memset(fill, 'w', large.payload->size);
     stand_feed(stand, large);
     assert_reply(99, WIRE_STATUS_MALFORMED);

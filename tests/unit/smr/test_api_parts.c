@@ -127,11 +127,11 @@ TEST(test_conductor_hears_that_a_client_still_waits)
 
 TEST_LOOP(test_command_of_the_conductor_that_is_too_large_fails_alone, 0, 2)
 {
-    static uint8_t bytes[WIRE_COMMAND_BYTES_MAX + 1];
+    static uint8_t bytes[WIRE_LARGE_COMMAND_BYTES_MAX + 1];
     lead_one_of_two();
     uint64_t tag = conduct_write(5).tag;
     stand_feed(stand, FROM(CONDUCTOR, 0, CONDUCTED, .conducted = {.tag = tag, .order = true},
-                           .payload = buf_copy(span_of(bytes, WIRE_COMMAND_BYTES_MAX + _i))));
+                           .payload = buf_copy(span_of(bytes, WIRE_LARGE_COMMAND_BYTES_MAX + _i))));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), _i == 0);
     if (_i == 0)
         return;

@@ -132,3 +132,29 @@ TEST(test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off)
     assert_result(WIRE_STATUS_NOT_LEADER, 0);
     ck_assert_uint_eq(asked, 1);
 }
+
+static struct smr_traits describe_starving(struct span body)
+{
+    (void)body;
+    return (struct smr_traits){.kind = SMR_BODY_QUERY, .may_starve = true};
+}
+
+static bool has_place(void *self, struct span body)
+{
+    (void)self, (void)body;
+    return asked < 10;
+}
+
+TEST(test_applier_orders_a_read_that_starves_unless_the_machine_keeps_its_turn)
+{
+    ops.describe = describe_starving;
+    ops.waits = has_place;
+    answers_after = 100;
+    read_at(0, false);
+    for (wire_slot slot = 1; slot < 30; slot++)
+        feed(slot, 1, true);
+    ck_assert_uint_eq(asked, 16);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 1);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag, 7);
+    stand_forget(stand);
+}

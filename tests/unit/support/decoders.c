@@ -213,7 +213,7 @@ static enum wire_error run_kv_call(struct span input)
     touch(call.value);
     struct wire_writer out = {0};
     wire_kv_call_encode(&call, &out);
-    assert(out.size <= WIRE_COMMAND_BYTES_MAX);
+    assert(out.size <= WIRE_LARGE_COMMAND_BYTES_MAX);
     enum wire_error error = wire_kv_call_decode(wire_writer_span(&out), &again);
     assert(error == WIRE_OK && again.op == call.op && span_equal(again.key, call.key) &&
            span_equal(again.value, call.value) && again.after == call.after);

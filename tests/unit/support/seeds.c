@@ -269,13 +269,13 @@ void seed_check(struct wire_random *random, struct wire_writer *out)
                                .effect_count = 1 + wire_random_below(random, 3)};
     struct span value = short_text(random, text);
     for (size_t i = 0; i < check.guard_count; i++)
-        check.guards[i] = (struct wire_guard){.kind = (enum wire_guard_kind)wire_random_below(random, WIRE_GUARD_KINDS),
+        check.guards[i] = (struct wire_guard){.kind = (enum wire_guard_kind)wire_random_below(random, WIRE_GUARD_RANGE),
                                               .key = value,
                                               .version = random_u64(random),
                                               .value = value};
     for (size_t i = 0; i < check.effect_count; i++)
         check.effects[i] =
-            (struct wire_effect){.kind = (enum wire_effect_kind)wire_random_below(random, WIRE_EFFECT_KINDS),
+            (struct wire_effect){.kind = (enum wire_effect_kind)wire_random_below(random, WIRE_EFFECT_SCAN),
                                  .key = span_of(&"abc"[i], 1),
                                  .value = value,
                                  .amount = (int64_t)random_u64(random),
@@ -288,7 +288,7 @@ void seed_checked(struct wire_random *random, struct wire_writer *out)
     uint8_t text[SEED_TEXT_MAX];
     size_t items = wire_random_below(random, 4);
     wire_checked_begin(out, (enum wire_check_outcome)wire_random_below(random, WIRE_CHECK_OUTCOMES),
-                       wire_random_below(random, WIRE_CHECK_KEYS_MAX), items);
+                       wire_random_below(random, WIRE_SMALL_CHECK_KEYS_MAX), items);
     for (size_t i = 0; i < items; i++) {
         struct wire_item item = {.found = random_flag(random),
                                  .version = random_u64(random),
@@ -362,7 +362,7 @@ static struct wire_partitions random_partitions(struct wire_random *random)
 /* Own guards and effects alone. */
 static void seed_decide(struct wire_random *random, struct span part, struct wire_writer *out)
 {
-    static const uint8_t own[WIRE_CHECK_KEYS_MAX] = {1, 1, 1, 1};
+    static const uint8_t own[WIRE_SMALL_CHECK_KEYS_MAX] = {1, 1, 1, 1};
     struct wire_check check;
     struct wire_deal deal = random_deal(random);
     wire_check_decode(part, &check);

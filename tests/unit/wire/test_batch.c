@@ -66,10 +66,10 @@ TEST(test_batch_without_commands_is_a_no_op)
 
 TEST(test_batch_takes_the_largest_command)
 {
-    uint8_t *body = wire_calloc(1, WIRE_COMMAND_BYTES_MAX);
+    uint8_t *body = wire_calloc(1, WIRE_LARGE_COMMAND_BYTES_MAX);
     struct wire_command command = {.kind = WIRE_CALL_WRITE, .tag = UINT64_MAX};
     struct wire_batch head = {.elapsed_ms = UINT64_MAX, .origin = 255, .origin_start = UINT64_MAX};
-    command.body = span_of(body, WIRE_COMMAND_BYTES_MAX);
+    command.body = span_of(body, WIRE_LARGE_COMMAND_BYTES_MAX);
     struct buf *entry = entry_of(&command);
     struct buf *batch = wire_batch_build(&head, &entry, 1);
     ck_assert_int_eq(wire_batch_check(buf_span(batch)), WIRE_OK);

@@ -16,7 +16,7 @@ static struct span add_key(struct calls *self, enum engine_pair kind, uint64_t n
 
 void calls_require(struct calls *self, enum engine_pair kind, uint64_t number, struct span value)
 {
-    assert(self->check.guard_count < WIRE_CHECK_KEYS_MAX);
+    assert(self->check.guard_count < WIRE_SMALL_CHECK_KEYS_MAX);
     struct span key = add_key(self, kind, number);
     self->check.guards[self->check.guard_count++] = (struct wire_guard){
         .kind = value.size == 0 ? WIRE_GUARD_ABSENT : WIRE_GUARD_VALUE, .key = key, .value = value};
@@ -25,7 +25,7 @@ void calls_require(struct calls *self, enum engine_pair kind, uint64_t number, s
 static struct wire_effect *add_effect(struct calls *self, enum wire_effect_kind what,
                                       enum engine_pair kind, uint64_t number)
 {
-    assert(self->check.effect_count < WIRE_CHECK_KEYS_MAX);
+    assert(self->check.effect_count < WIRE_SMALL_CHECK_KEYS_MAX);
     struct span key = add_key(self, kind, number);
     struct wire_effect *effect = &self->check.effects[self->check.effect_count++];
     *effect = (struct wire_effect){.kind = what, .key = key};
@@ -114,7 +114,7 @@ struct span calls_next(struct calls_answer *answer)
 
 static size_t count_batch(const struct calls_fetch *fetch)
 {
-    size_t batch = fetch->batch == 0 ? WIRE_CHECK_KEYS_MAX : fetch->batch;
+    size_t batch = fetch->batch == 0 ? WIRE_SMALL_CHECK_KEYS_MAX : fetch->batch;
     return fetch->end - fetch->next < batch ? (size_t)(fetch->end - fetch->next) : batch;
 }
 
@@ -133,6 +133,7 @@ size_t calls_fetch_take(struct calls_fetch *fetch, const struct calls_answer *an
     if (answer->outcome != CALLS_HELD)
         return 0;
     if ((size_t)(answer->items.end - answer->items.at) < ENGINE_CHUNK_BYTES)
-        fetch->batch = 2 * count < WIRE_CHECK_KEYS_MAX ? 2 * count : WIRE_CHECK_KEYS_MAX;
+        fetch->batch =
+            2 * count < WIRE_SMALL_CHECK_KEYS_MAX ? 2 * count : WIRE_SMALL_CHECK_KEYS_MAX;
     return count;
 }

@@ -14,10 +14,10 @@ struct calls {
     struct engine_keys *keys; /* of the engine; not owned */
     /* Begins a call and returns its id. It may refuse one that has a timeout, and return 0. */
     uint64_t (*submit)(void *store, const struct client_call *call);
-    void *store;                                      /* its first argument */
-    struct wire_check check;                          /* that is being built */
-    struct engine_key names[2 * WIRE_CHECK_KEYS_MAX]; /* its keys */
-    struct wire_writer body;                          /* scratch: its bytes */
+    void *store;                                            /* its first argument */
+    struct wire_check check;                                /* that is being built */
+    struct engine_key names[2 * WIRE_SMALL_CHECK_KEYS_MAX]; /* its keys */
+    struct wire_writer body;                                /* scratch: its bytes */
 };
 
 void calls_free(struct calls *self);

@@ -22,7 +22,7 @@ void role_work_on_relief(struct role *self)
     relief->deletes = has_garbage(left);
     if (relief->deletes) {
         calls_require(calls, ENGINE_MANIFEST, 0, engine_value_span(&relief->guard));
-        for (size_t count = 0; count < WIRE_CHECK_KEYS_MAX && has_garbage(left); count++) {
+        for (size_t count = 0; count < WIRE_SMALL_CHECK_KEYS_MAX && has_garbage(left); count++) {
             if (left->kept_piece < left->first_piece)
                 calls_delete(calls, ENGINE_PIECE, left->kept_piece++);
             else

@@ -16,7 +16,7 @@
 enum {
     RECORD_WEIGHT = 4096,       /* fetching a record takes about as long as loading so many bytes */
     LOADED_BYTES_IN_MS = 80000, /* of a snapshot, in a takeover */
-    DELETIONS_MAX = WIRE_CHECK_KEYS_MAX - 1, /* in one call, beside the manifest */
+    DELETIONS_MAX = WIRE_SMALL_CHECK_KEYS_MAX - 1, /* in one call, beside the manifest */
 };
 
 static uint64_t end_of_snapshot(const struct engine_manifest *manifest)
