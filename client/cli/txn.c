@@ -182,8 +182,12 @@ static struct call_answer next_answer(const struct txn *self, struct madkv *kv, 
 {
     struct madkv_item item = {0};
     madkv_next_item(kv, &item);
-    if (self->calls[index].verb == VERB_SCAN && !txn_range_is_whole(&self->calls[index], item.value))
-        wire_say_die(WIRE_EXIT_FAILED, "line %zu: the range is too large for one answer of at most 2 MiB and 20,000 keys; give --limit or --keys", self->effect_lines[index]);
+    if (self->calls[index].verb == VERB_SCAN &&
+        !txn_range_is_whole(&self->calls[index], item.value))
+        wire_say_die(WIRE_EXIT_FAILED,
+                     "line %zu: the range is too large for one answer of at most 2 MiB and 20,000 "
+                     "keys; give --limit or --keys",
+                     self->effect_lines[index]);
     return (struct call_answer){.found = item.found, .version = item.version, .value = item.value};
 }
 
@@ -195,7 +199,8 @@ static void add_lines(const struct txn *self, struct madkv *kv, bool is_committe
         struct call_answer answer = next_answer(self, kv, i);
         if (self->calls[i].verb != VERB_SCAN)
             show_listed_line(&self->calls[i], &answer, self->form, out);
-        else txn_range_lines(&self->calls[i], answer.value, self->form, out);
+        else
+            txn_range_lines(&self->calls[i], answer.value, self->form, out);
     }
 }
 
@@ -217,7 +222,8 @@ static void add_json(const struct txn *self, struct madkv *kv, const struct call
             struct call_answer answer = next_answer(self, kv, i);
             if (self->calls[i].verb != VERB_SCAN)
                 show_json_call(&json, &self->calls[i], &answer);
-            else txn_range_json(&self->calls[i], answer.value, &json);
+            else
+                txn_range_json(&self->calls[i], answer.value, &json);
         }
         json_close(&json, ']');
     }
