@@ -31,7 +31,7 @@ def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
     with place.cluster(managers=1, partitions=2, rf=1) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, Speaker(port) as speaker:
         call = speaker.call
-        keys = [f"k{i}" for i in range(300)]
+        keys = [f"k{i}" for i in range(1100)]
         call("SET", "k", "zero")
         said = execute([python_with_redis(), "-c", SCRIPT, str(port)], joined=True)
         require(said.stdout == "[True, True, 1, ['k']] 7 1\n", said.stdout)
@@ -44,7 +44,7 @@ def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
         call("MULTI")
         call("SET", "k", "new")
         call("FLUSHDB")
-        require("nothing was changed" in str(call("EXEC")) and call("GET", "k") == b"8", "EXEC removed 300 keys")
+        require("nothing was changed" in str(call("EXEC")) and call("GET", "k") == b"8", "EXEC removed too many")
         call("SELECT", 0)
         wait_until("counted", lambda: call("DBSIZE") == 1)
         require(call("FLUSHDB") == "OK" and call("KEYS", "*") == [], "FLUSHDB left some")
