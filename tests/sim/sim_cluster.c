@@ -232,7 +232,9 @@ static void follow_partition(struct sim *sim, const struct shape *state, uint32_
     }
     struct sim_cluster_group *group = sim_group_newest(sim, partition);
     take_stage(sim, group, (enum wire_stage)lifecycle->stage);
-    sim_electorates_take(sim, group, &plan);
+    /* Rebuilt managers do not know the last voters of a partition that has gone. */
+    if (lifecycle->stage != WIRE_STAGE_ABSENT || state->all.managers.rebuilds == 0)
+        sim_electorates_take(sim, group, &plan);
     for (int i = 0; i < all->server_rf; i++)
         sim->nodes[group->first_node + i].registered =
             all->servers[partition * all->server_rf + i].birth;
