@@ -195,6 +195,12 @@ bench-transfers seconds='1' runs='3' *rest:
     @tools/build rel
     @exec tools/bench/measure transfers "$@"
 
+# measure calls while a link between two machines is cut or full, with each protocol
+[group('5 measure'), no-exit-message]
+bench-links *rest:
+    @tools/build rel
+    @exec tools/bench/measure links "$@"
+
 # measure MadKV beside etcd, ZooKeeper, NATS, Redis and a server over Debian's Raft library, as markdown (installs them)
 [group('5 measure'), no-exit-message]
 bench-rivals seconds='2' runs='1' stores='' *rest:

@@ -107,6 +107,8 @@ struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr
         const struct smr_call *oldest = &queue->calls[queue->first];
         if (count > 0 && bytes + oldest->body->size > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
             break;
+        if (queue->batch_bytes_max != 0 && bytes + oldest->body->size > queue->batch_bytes_max)
+            break;
         if (weight > 0 && oldest->weight > 0 && weight + oldest->weight > (uint64_t)WIRE_BATCH_WEIGHT_MAX)
             break;
         copied += oldest->value_bytes > oldest->body->size ? oldest->value_bytes : 0;

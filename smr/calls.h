@@ -54,6 +54,7 @@ struct smr_calls {
     size_t bytes;           /* of their bodies */
     uint64_t weight;        /* the sum of their weights */
     uint64_t copy_bytes_max; /* that the calls of one batch may copy together, as the disks are; 0: any */
+    size_t batch_bytes_max;  /* of the next batch, as the links are (smr/flow.h); 0: any */
 };
 
 /* Takes a reference of its own to the body. */

@@ -164,6 +164,7 @@
     X(replies)            /* calls answered */                                                     \
     X(requests_waited)    /* of them, those that waited for the next leader */                     \
     X(writes_slowed)      /* of them, writes that waited because checkpoints lag */                \
+    X(requests_forwarded) /* passed on to the leader for a client that cannot reach it */          \
     X(requests_joined)    /* of them, writes that were sent again while the first was under way */ \
     X(requests_refused)   /* not leader, busy, malformed */                                        \
     X(orders)             /* orders of operators handed on */                                      \

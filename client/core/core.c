@@ -383,11 +383,13 @@ static bool is_reply_of(const struct client_core *core, const struct group *grou
            sender->cluster == home_addressee(core);
 }
 
-static void receive_reply(struct client_core *core, struct group *group, wire_replica from,
-                          const struct wire_message *message)
+static void receive_reply(struct client_core *core, struct group *group, wire_replica sender,
+                          struct wire_message *message)
 {
-    if (from == group->unanswered_by)
-        group->unanswered_since = 0;
+    wire_replica from = detour_receive(core, group, sender, message);
+    group_hear(group, from);
+    if (message->reply.tag == REQUEST_PING_TAG)
+        return;
     if (message->reply.tag == REQUEST_LEADER_TAG) {
         leader_learn(core, group, from, message);
         return;
@@ -421,10 +423,11 @@ void client_core_receive(struct client_core *core, wire_time now, struct client_
                !is_reply_of(core, group, message)) {
         core->counters.strangers++;
     } else if (group == &core->managers) {
-        const struct wire_message translated = seats_translate(core, from.replica, message);
+        struct wire_message translated = seats_translate(core, from.replica, message);
         receive_reply(core, group, from.replica, &translated);
     } else if (!refresh_hear(core, from, message)) {
-        receive_reply(core, group, from.replica, message);
+        struct wire_message copy = *message;
+        receive_reply(core, group, from.replica, &copy);
     }
     if (from.group != WIRE_GROUP_MANAGERS)
         home_hear_server(core, &message->sender);
@@ -446,13 +449,25 @@ void client_core_shut_out(struct client_core *core, wire_time now, uint32_t grou
     core_finish(core);
 }
 
+void client_core_note_progress(struct client_core *core, wire_time now, struct client_endpoint endpoint,
+                               struct client_out *out)
+{
+    core_begin(core, now, out);
+    struct group *group = group_find(core, endpoint.group);
+    if (group != NULL) {
+        detour_hear(core, group, endpoint.replica);
+        group_note_progress(core, group, endpoint.replica == group->detour.relay ? group->detour.leader : endpoint.replica);
+    }
+    core_finish(core);
+}
+
 void client_core_lost(struct client_core *core, wire_time now, struct client_endpoint endpoint,
                       struct client_out *out)
 {
     core_begin(core, now, out);
     struct group *group = group_find(core, endpoint.group);
     if (group != NULL)
-        group_lose(core, group, endpoint.replica);
+        detour_lose(core, group, endpoint.replica);
     refresh_alert(core);
     core_finish(core);
 }

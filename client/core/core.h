@@ -51,6 +51,7 @@
 #define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
 #define CLIENT_HEDGE_AFTER (10 * WIRE_MS)    /* silence of a QuePaxa leader, beyond twice its usual: others get a copy */
 #define CLIENT_URGENT_AFTER (1 * WIRE_SECOND) /* of that leader's answering nothing at all: the copies are urgent */
+#define CLIENT_LARGE_BYTES (64ul * 1024)     /* such a request is never hedged, and is repeated later than others */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
 #define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest ordinary pause, before jitter */
 #define CLIENT_REFRESH_BUSY WIRE_SECOND        /* between two questions for the topology while there are calls */
@@ -219,6 +220,10 @@ void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, st
  * and dropped. The caller keeps the message. */
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
                          const struct wire_message *message, struct client_out *out);
+/* A large message is moving to or from that endpoint just now. So it lives, and the core repeats no large request and no
+ * read there. Call it before client_core_wake. */
+void client_core_note_progress(struct client_core *core, wire_time now, struct client_endpoint endpoint,
+                               struct client_out *out);
 /* The connection to that endpoint broke: sends it had taken may or may not have arrived. */
 void client_core_lost(struct client_core *core, wire_time now, struct client_endpoint endpoint,
                       struct client_out *out);
@@ -334,6 +339,15 @@ struct client_health {
 };
 struct client_health client_core_health(const struct client_core *core);
 
+/* A leader that the client reaches only through a follower. */
+struct client_detour {
+    uint32_t group;
+    wire_replica leader, relay;
+    wire_time since; /* the leader has not answered directly */
+};
+/* Returns false if there is none. */
+bool client_core_find_detour(const struct client_core *core, wire_time now, struct client_detour *found);
+
 #define CLIENT_COUNTERS(X)                                                                         \
     X(calls, "calls submitted")                                                                    \
     X(sends, "messages handed to the transport")                                                   \
@@ -341,6 +355,7 @@ struct client_health client_core_health(const struct client_core *core);
     X(redirects, "hints to a leader with a newer ballot followed")                                 \
     X(questions, "questions to other replicas who leads, as the leader did not answer")            \
     X(hedges, "copies sent to other replicas, as QuePaxa's leader did not answer")                 \
+    X(detours, "followers that began to forward to a leader which the client cannot reach")        \
     X(hints_ignored, "refusals whose hint was old, empty or about the replica itself")             \
     X(timeouts, "sends without an answer in time")                                                 \
     X(lost, "sends whose connection broke")                                                        \

@@ -9,7 +9,7 @@
  *
  * So a copy puts its write in doubt, and only the session can end that doubt. An idle session may
  * have ended. The client then hedges with an empty command, so that a leader that is merely slow
- * does not make the outcome unknown.
+ * does not make the outcome unknown. It does the same for a large request, which may fill its link.
  *
  * The leader may be silent only because the call waits for a lock. So the client also asks it who
  * leads, which it answers at once. Copies become urgent only while even that goes unanswered. */
@@ -47,6 +47,8 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
 static bool may_copy(const struct client_core *core, const struct group *group,
                      const struct request *request)
 {
+    if (request_sending_time(request) > 0)
+        return false;
     return request->kind != WIRE_CALL_WRITE || request->in_doubt ||
            (session_is_current(group, request) && core->now - group->session_seen < IDLE_AFTER);
 }
@@ -73,6 +75,7 @@ void hedge_send(struct client_core *core, struct group *group)
     if (is_first) {
         group->unanswered_since = core->now;
         group->unanswered_by = request->to;
+        detour_expect_answer(core, group, request->to);
     }
     bool is_copied = may_copy(core, group, request);
     if (is_first || request->copies >= others) /* where answers are slow, a send gets few copies */
@@ -80,7 +83,8 @@ void hedge_send(struct client_core *core, struct group *group)
     if (!is_copied && request->copies == 0)
         leader_ask_next(core, group); /* the empty command ends before its proposer leads */
     bool is_urgent =
-        core->hedges_at_once || core->now - group->unanswered_since >= CLIENT_URGENT_AFTER;
+        core->hedges_at_once ||
+        (core->now - group->unanswered_since >= CLIENT_URGENT_AFTER && !detour_is_searching(group));
     uint32_t to = (request->to + 1u + request->copies++ % others) % group->replica_count;
     struct wire_message *hedge = is_copied ? request_copy(core, group, request, (wire_replica)to)
                                            : send_empty_command(core, group, (wire_replica)to);

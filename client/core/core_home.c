@@ -29,6 +29,7 @@ void home_enter(struct client_core *core, uint64_t cluster)
     client_managers_start_over(&core->list);
     seats_fit_group(core);
     core->managers.ballot = core->managers.served = (struct wire_ballot){0};
+    detour_reset(&core->managers, WIRE_NO_REPLICA);
 }
 
 uint64_t home_addressee(const struct client_core *core)

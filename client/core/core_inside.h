@@ -1,11 +1,12 @@
-/* Inside the client core: its structures, and what its files offer each other. Nobody else includes
- * it.
+/* Inside the client core: its structures, and what its files offer each other. Beside them, only
+ * their unit tests include it.
  *
  *     core.c          lifetime, events, calls and how they end
  *     core_request.c  requests: queues, sends, back-off, which replica next
  *     core_reply.c    answers, by status
  *     core_leader.c   other replicas are asked who leads while the leader is silent
  *     core_hedge.c    in QuePaxa they get copies of a request meanwhile
+ *     core_detour.c   one of them forwards requests if only this client cannot reach the leader
  *     core_seats.c    finding the managers
  *     core_session.c  sessions: numbers, window, opening, losing, closing
  *     core_route.c    which group a call belongs to
@@ -66,6 +67,7 @@ struct request {
     uint64_t first_serial;        /* of its first send; 0: not sent yet */
     uint64_t newest_serial;       /* of its last send or hedged copy */
     uint64_t last_serial;         /* of its last send */
+    uint64_t forwarded_serial;    /* of its last send through a relay; 0: there was none */
     wire_time sent;               /* when that was */
     wire_time first_sent;         /* of MAP: no send was earlier */
     wire_time due;                /* for how long its answer is waited for */
@@ -82,6 +84,18 @@ struct request {
     uint64_t lowest;              /* as it was when it got its number */
 };
 TAILQ_HEAD(request_queue, request);
+
+/* The way to a group's leader. */
+struct detour {
+    wire_replica leader;   /* as the replies name it; WIRE_NO_REPLICA: none did */
+    wire_replica relay;    /* the follower that forwards to it; WIRE_NO_REPLICA: the way is direct */
+    wire_replica number;   /* the leader's, as the relay says; `leader` of managers is a place in their list */
+    wire_replica turn;     /* the follower that was tried last */
+    wire_time owed_since;  /* the leader has not answered directly since this send; or WIRE_NEVER */
+    unsigned rounds;       /* of pings since then, ... */
+    wire_time pinged;      /* ... the last one at this time */
+    wire_time relay_heard; /* when the relay last brought an answer */
+};
 
 struct group {
     uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
@@ -110,6 +124,9 @@ struct group {
     wire_time latency;         /* moving average of the time until an answer */
     wire_time unanswered_since; /* requests were hedged since then; 0: they were not, or ... */
     wire_replica unanswered_by; /* ... this replica, which they were sent to, has answered anything */
+    struct detour detour;      /* see there */
+    wire_time watches_pinged;  /* when the replicas at which watches wait were pinged last ... */
+    unsigned pings_owed;       /* ... and a bit for each that has not answered since */
     bool misplaced;            /* replicas have other numbers than the places of their addresses */
     uint32_t hops;             /* hints followed since the last useful answer or pause */
     uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
@@ -326,6 +343,8 @@ void request_hold(struct client_core *core, struct request *request);
 void request_enqueue(struct client_core *core, struct request *request);
 /* The tag of questions who leads: no request has its place. */
 #define REQUEST_LEADER_TAG (REQUEST_PLACE_COUNT - 1)
+/* Likewise of pings. */
+#define REQUEST_PING_TAG (REQUEST_PLACE_COUNT - 3)
 /* The request a tag belongs to, or NULL. */
 struct request *request_find(struct client_core *core, uint64_t tag);
 static inline uint64_t request_tag_serial(uint64_t tag)
@@ -336,6 +355,11 @@ static inline uint64_t request_tag_serial(uint64_t tag)
 static inline bool request_changes(const struct request *request)
 {
     return request->kind == WIRE_CALL_WRITE || request->kind == WIRE_CALL_PLAIN;
+}
+/* Returns the time that a slow link needs for a large request, at a byte a microsecond; 0 for a small one. */
+static inline wire_time request_sending_time(const struct request *request)
+{
+    return request->payload->size < CLIENT_LARGE_BYTES ? 0 : (wire_time)request->payload->size;
 }
 /* In doubt as of now: an earlier send is, or one is on its way. */
 static inline bool request_maybe_proposed(const struct request *request)
@@ -360,6 +384,10 @@ wire_replica group_hinted(const struct group *group, wire_replica from, wire_rep
 /* A useful answer came. */
 void group_well(struct group *group);
 void group_lose(struct client_core *core, struct group *group, wire_replica replica);
+/* That replica has given a sign of life. */
+void group_hear(struct group *group, wire_replica from);
+/* See client_core_note_progress. */
+void group_note_progress(struct client_core *core, struct group *group, wire_replica replica);
 /* Adapts the group's try_timeout to a result. request: NULL if it has ended. */
 void group_time_result(const struct client_core *core, struct group *group, const struct request *request,
                        uint64_t serial);
@@ -387,7 +415,9 @@ void leader_ask_next(struct client_core *core, struct group *group);
 /* Asks that replica, which answers once it knows a newer leader than `known`. */
 void leader_send_question(struct client_core *core, const struct group *group, wire_replica to,
                           struct wire_ballot known);
-/* The answer to that, or to a hedged copy. */
+/* Returns true if the answer names a leader, and the client knows no newer one. */
+bool leader_is_current(const struct group *group, const struct wire_message *answer);
+/* The answer to a question, or to a hedged copy. */
 void leader_learn(struct client_core *core, struct group *group, wire_replica from,
                   const struct wire_message *answer);
 /* Whether another replica has named the one that the request was sent to since then. */
@@ -402,6 +432,28 @@ void hedge_send(struct client_core *core, struct group *group);
 uint8_t hedge_mark(const struct client_core *core, const struct group *group, const struct request *request);
 /* The request's last send has got its result. */
 void hedge_note_answer(const struct client_core *core, struct group *group, const struct request *request);
+
+/* --- core_detour.c --- */
+/* The way to that leader is direct, and it owes no answer. */
+void detour_reset(struct group *group, wire_replica leader);
+/* The head of a REQUEST for that replica. It goes to the relay if there is one. */
+struct wire_message *detour_request(struct client_core *core, const struct group *group, wire_replica to,
+                                    enum wire_call_kind kind);
+/* That replica should answer soon. */
+void detour_expect_answer(const struct client_core *core, struct group *group, wire_replica from);
+/* mark: WIRE_CALL_FORWARDED, or 0. */
+void detour_ping(struct client_core *core, const struct group *group, wire_replica to, uint8_t mark);
+/* When the next pings are due; and sends them, if they are. */
+wire_time detour_deadline(const struct group *group);
+void detour_advance(struct client_core *core, struct group *group);
+/* Returns true while the leader is silent, and the first pings have not shown why. */
+bool detour_is_searching(const struct group *group);
+/* The direct connection to that replica works. */
+void detour_hear(struct client_core *core, struct group *group, wire_replica from);
+/* Sees each reply first, and rewrites a forwarded one as the leader's own. Returns whose it counts as. */
+wire_replica detour_receive(struct client_core *core, struct group *group, wire_replica from, struct wire_message *reply);
+/* The connection to that replica broke. */
+void detour_lose(struct client_core *core, struct group *group, wire_replica replica);
 
 /* --- core_reply.c --- */
 /* An answer to a send of that request came from that replica; last: to its last send, and nothing

@@ -66,9 +66,8 @@ void leader_send_question(struct client_core *core, const struct group *group, w
                           struct wire_ballot known)
 {
     uint8_t *nothing;
-    struct wire_message *message = group_message(core, group, to);
+    struct wire_message *message = detour_request(core, group, to, WIRE_CALL_LEADER);
     message->request.tag = REQUEST_LEADER_TAG;
-    message->request.kind = WIRE_CALL_LEADER;
     message->request.number = known.round;
     message->request.lowest = known.replica;
     message->payload = buf_new(0, &nothing);
@@ -111,15 +110,21 @@ static void move_calls(struct client_core *core, struct group *group, wire_repli
     }
 }
 
+bool leader_is_current(const struct group *group, const struct wire_message *answer)
+{
+    struct wire_ballot ballot = answer->reply.ballot;
+    return answer->reply.status != WIRE_STATUS_WRONG_GROUP && !group->misplaced &&
+           answer->reply.leader < group->replica_count && !ballot_is_none(ballot) &&
+           !ballot_less(ballot, newest(group));
+}
+
 void leader_learn(struct client_core *core, struct group *group, wire_replica from,
                   const struct wire_message *answer)
 {
     wire_replica leader = answer->reply.leader;
     struct wire_ballot ballot = answer->reply.ballot;
     note_place(core, group, from, answer);
-    if (answer->reply.status == WIRE_STATUS_WRONG_GROUP || group->misplaced ||
-        leader >= group->replica_count || ballot_is_none(ballot) ||
-        ballot_less(ballot, newest(group)))
+    if (!leader_is_current(group, answer))
         return;
     if (leader == group->target) {
         group->confirmed = core->now;

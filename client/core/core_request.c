@@ -10,15 +10,19 @@
 
 #define SERIAL_MAX ((UINT64_C(1) << (64 - REQUEST_PLACE_BITS)) - 1)
 
-/* An OPEN per group, the MAP, per call and watch a request to each partition at most, and the places of the questions who leads
- * and for the topology. */
+/* An OPEN per group, the MAP, per call and watch a request to each partition at most, and the places of pings, of the questions
+ * who leads, and of those for the topology. */
 static_assert(REQUEST_PLACE_COUNT >
-                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 1) * WIRE_PARTITION_COUNT_MAX + 3,
+                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 1) * WIRE_PARTITION_COUNT_MAX + 4,
               "places never run out");
 /* A newer ballot makes pauses short again at most that often: elections are no more frequent. */
 #define RENEWAL_TIME WIRE_SECOND
 /* A trouble that a replica gave as its reason outlives mere silence for that long. */
 #define REASON_LIFE (2 * WIRE_SECOND)
+/* A replica at which watches wait is pinged that often. */
+#define WATCH_PING_GAP WIRE_SECOND
+/* A request is repeated after so long, however busy its connection is. */
+#define PROGRESS_TIME_MAX (30 * WIRE_SECOND)
 /* After so many lost sessions in a row, pauses grow by that factor. */
 enum { LOST_SESSIONS_MAX = 10, LOST_SESSIONS_FACTOR = 8 };
 
@@ -34,6 +38,7 @@ void group_init(struct client_core *core, struct group *group, uint32_t id, uint
     group->confirmed = -1;
     group->try_timeout = core->try_timeout;
     group->next_number = group->lowest = 1;
+    detour_reset(group, WIRE_NO_REPLICA);
     TAILQ_INIT(&group->waiting);
     TAILQ_INIT(&group->ready);
     TAILQ_INIT(&group->flight);
@@ -52,6 +57,7 @@ void group_resize(struct client_core *core, struct group *group, uint8_t replica
     group->turn %= replica_count;
     group->read_turn %= replica_count;
     group->ask_turn %= replica_count;
+    detour_reset(group, WIRE_NO_REPLICA);
     group->epoch++;
     for (wire_replica gone = replica_count; gone < before; gone++) {
         group_lose(core, group, gone);
@@ -309,9 +315,10 @@ struct wire_message *request_copy(struct client_core *core, struct group *group,
     if (request->first_serial == 0)
         request->first_serial = serial;
     request->newest_serial = serial;
-    struct wire_message *message = group_message(core, group, to);
+    struct wire_message *message = detour_request(core, group, to, request->kind);
+    if ((message->request.kind & WIRE_CALL_FORWARDED) != 0)
+        request->forwarded_serial = serial;
     message->request.tag = serial << REQUEST_PLACE_BITS | request->place;
-    message->request.kind = (uint8_t)request->kind;
     message->request.session = request->session;
     message->request.number = request->number;
     /* Under a session that was given up only the number itself is known to be safe. */
@@ -334,6 +341,10 @@ static void request_send(struct client_core *core, struct group *group, struct r
     request->state = REQUEST_FLIGHT;
     if (request->watch != NULL)
         watch_aim(core, group, request);
+    else if (core->try_timeout_max == core->try_timeout) /* else the timeout follows the link already */
+        request->due += request_sending_time(request);
+    if (request->watch == NULL || group->trouble != CLIENT_TROUBLE_NONE)
+        detour_expect_answer(core, group, request->to);
     insert_by_due(queue_of(core, request), request);
     if (trial != WIRE_NO_REPLICA && trial != request->to) {
         turn_try(core, group, trial);
@@ -358,6 +369,7 @@ void group_pump(struct client_core *core, struct group *group)
     session_advance(core, group);
     while (core->now >= group->not_before && !TAILQ_EMPTY(&group->ready))
         request_send(core, group, TAILQ_FIRST(&group->ready));
+    detour_advance(core, group);
 }
 
 /* The last send of the request ended without an answer. to: as of group_retreat. */
@@ -406,6 +418,67 @@ void group_time_result(const struct client_core *core, struct group *group, cons
     }
 }
 
+void group_hear(struct group *group, wire_replica from)
+{
+    group->pings_owed &= ~(1u << from);
+    if (from == group->unanswered_by)
+        group->unanswered_since = 0;
+}
+
+static void put_off(const struct client_core *core, struct request_queue *queue, wire_replica replica, wire_time due)
+{
+    struct request *request = TAILQ_FIRST(queue);
+    while (request != NULL && request->due < due) {
+        struct request *next = TAILQ_NEXT(request, link);
+        bool may_be_large = request->kind == WIRE_CALL_READ || request_sending_time(request) > 0;
+        if (request->to == replica && may_be_large && core->now - request->sent < PROGRESS_TIME_MAX) {
+            TAILQ_REMOVE(queue, request, link);
+            request->due = due;
+            insert_by_due(queue, request);
+        }
+        request = next;
+    }
+}
+
+void group_note_progress(struct client_core *core, struct group *group, wire_replica replica)
+{
+    group_hear(group, replica);
+    if (replica == group->target)
+        group->heard = core->now;
+    put_off(core, &group->flight, replica, core->now + group->try_timeout);
+    put_off(core, &group->turns, replica, core->now + turn_patience(group));
+    put_off(core, &group->watches, replica, core->now + group->try_timeout);
+}
+
+static wire_time watch_ping_deadline(const struct group *group)
+{
+    const struct request *first = TAILQ_FIRST(&group->watches);
+    if (first == NULL || group->replica_count == 1)
+        return WIRE_NEVER;
+    return wire_time_max(first->sent, group->watches_pinged) + WATCH_PING_GAP;
+}
+
+/* A watch may wait for seconds, so only pings show that its replica has stopped. If any replica will do, the watch then
+ * goes to the next one. Otherwise core_detour.c finds the new leader, or a way to the old one. */
+static void ping_for_watches(struct client_core *core, struct group *group)
+{
+    unsigned silent = group->pings_owed;
+    if (core->now < watch_ping_deadline(group))
+        return;
+    group->watches_pinged = core->now;
+    group->pings_owed = 0;
+    watches_follow(core, group);
+    for (struct request *request = TAILQ_FIRST(&group->watches), *next; request != NULL; request = next) {
+        unsigned bit = 1u << request->to;
+        next = TAILQ_NEXT(request, link);
+        if (((silent & bit) != 0 && group_shun(core, group, request, true)) || (group->pings_owed & bit) != 0)
+            continue;
+        group->pings_owed |= bit;
+        detour_ping(core, group, request->to, 0);
+        detour_expect_answer(core, group, request->to);
+    }
+}
+
 /* The first of a queue is the first to time out. */
 static wire_time timeout_of(const struct request_queue *queue)
 {
@@ -436,13 +509,15 @@ void group_time_out(struct client_core *core, struct group *group)
     hedge_send(core, group);
     time_out(core, group, &group->turns);
     time_out(core, group, &group->watches);
+    ping_for_watches(core, group);
 }
 
 wire_time group_deadline(const struct client_core *core, const struct group *group)
 {
     const wire_time due[] = {TAILQ_EMPTY(&group->ready) ? WIRE_NEVER : group->not_before,
                              timeout_of(&group->flight), timeout_of(&group->turns),
-                             timeout_of(&group->watches), leader_deadline(group), hedge_deadline(core, group)};
+                             timeout_of(&group->watches), leader_deadline(group), hedge_deadline(core, group),
+                             detour_deadline(group), watch_ping_deadline(group)};
     wire_time deadline = WIRE_NEVER;
     for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
         deadline = due[i] < deadline ? due[i] : deadline;

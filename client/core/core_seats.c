@@ -62,7 +62,7 @@ static wire_time silent_since(const struct client_core *core)
     const struct group *group = &core->managers;
     bool is_stuck =
         group->trouble != CLIENT_TROUBLE_NONE && core->now - group->trouble_since >= SILENCE;
-    return is_stuck ? core->now - 2 * ASK_EVERY : -1;
+    return is_stuck || group->detour.relay != WIRE_NO_REPLICA ? core->now - 2 * ASK_EVERY : -1;
 }
 
 void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status)

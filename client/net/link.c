@@ -43,6 +43,11 @@ bool client_link_is_up(const struct client_link *self)
     return self->connection.zmtp.stage == ZMTP_OPEN && wire_connection_is_open(&self->connection);
 }
 
+bool client_link_is_moving(const struct client_link *self)
+{
+    return client_link_is_up(self) && wire_stream_is_moving(&self->connection.stream);
+}
+
 /* Pauses before the next attempt, unless the host has another number to try. */
 static void rest(struct client_link *self, wire_time now)
 {

@@ -35,6 +35,8 @@ wire_time client_link_deadline(const struct client_link *self);
 bool client_link_next(struct client_link *self, struct wire_message *message);
 /* Whether a peer is there, as of the last client_link_next. */
 bool client_link_is_up(const struct client_link *self);
+/* Returns true if a large message is leaving or arriving just now. */
+bool client_link_is_moving(const struct client_link *self);
 /* Sends a message, which is delivered at most once. False: it was not taken. Never waits. The
  * message stays the caller's. */
 bool client_link_send(struct client_link *self, const struct wire_message *message);

@@ -549,6 +549,15 @@ void client_net_send(struct client_net *self, wire_time now)
     }
 }
 
+static void note_progress(struct client_net *self, wire_time now)
+{
+    for (size_t i = 0; i < self->peer_count; i++) {
+        const struct peer *peer = self->peers[i];
+        if (peer->link != NULL && client_link_is_moving(peer->link))
+            client_core_note_progress(self->core, now, peer->endpoint, &self->out);
+    }
+}
+
 /* One round over everything that may have changed. True if something did and another round is due.
  */
 static bool work(struct client_net *self, wire_time now)
@@ -562,6 +571,7 @@ static bool work(struct client_net *self, wire_time now)
     sync_cache(self, now);
     if (client_core_deadline(self->core) <= now) {
         carry_out(self, now); /* a send that no link takes must not time out: it would be in doubt */
+        note_progress(self, now);
         client_core_wake(self->core, now, &self->out);
     }
     client_net_send(self, now);

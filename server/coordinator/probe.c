@@ -96,6 +96,13 @@ wire_time probe_deadline(const struct probe *self)
 
 void probe_figures(const struct probe *self, wire_time now, struct wire_writer *out)
 {
+    struct client_detour detour;
+    if (client_core_find_detour(self->caller->core, now, &detour)) {
+        wire_figure_number(out, "detour.group", detour.group);
+        wire_figure_number(out, "detour.leader_replica", detour.leader);
+        wire_figure_number(out, "detour.relay_replica", detour.relay);
+        wire_figure_number(out, "detour.age_ms", (uint64_t)((now - detour.since) / WIRE_MS));
+    }
     if (self->since == WIRE_NEVER)
         return;
     wire_figure_number(out, "probe.partition", self->partition);

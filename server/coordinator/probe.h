@@ -38,7 +38,8 @@ bool probe_hear(struct probe *self, wire_time now, const struct client_done *don
 /* Sends a read if one is due. */
 void probe_pump(struct probe *self, wire_time now);
 wire_time probe_deadline(const struct probe *self);
-/* While a read is unanswered, appends probe.partition and probe.unanswered_ms. */
+/* While a read is unanswered, appends probe.partition and probe.unanswered_ms. While this server
+ * reaches a leader only through a follower, appends detour.*. */
 void probe_figures(const struct probe *self, wire_time now, struct wire_writer *out);
 
 #endif

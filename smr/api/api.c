@@ -68,7 +68,9 @@ static void receive_skipped(struct api *self, wire_time now, struct smr_out *out
 
 static void receive_from_client(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out)
 {
-    if (m->type == WIRE_MESSAGE_REQUEST)
+    if (m->type == WIRE_MESSAGE_REQUEST && api_is_to_forward(m))
+        api_forward_request(self, m, out);
+    else if (m->type == WIRE_MESSAGE_REQUEST)
         api_receive_request(self, now, m, out);
     else if (m->type == WIRE_MESSAGE_STATUS_ASK)
         api_status_ask(self, now, m, out);
@@ -102,6 +104,12 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
         break;
     case WIRE_MESSAGE_REFUSED:
         api_receive_refused(self, now, m, out);
+        break;
+    case WIRE_MESSAGE_FORWARD:
+        api_receive_forward(self, now, m, out);
+        break;
+    case WIRE_MESSAGE_FORWARDED:
+        api_receive_forwarded(self, m, out);
         break;
     case WIRE_MESSAGE_WOKEN:
         api_receive_woken(self, now, m, out);

@@ -69,14 +69,20 @@ struct call *api_find_call(struct api *self, uint64_t tag)
 void api_send_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
                     const struct api_answer *answer, struct smr_out *out)
 {
-    struct wire_message *m =
-        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
-    m->client = *client;
-    m->reply.tag = client_tag;
-    m->reply.status = (uint8_t)answer->status;
-    m->reply.leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica;
-    m->reply.ballot = self->leader;
-    m->reply.session = answer->session;
+    const struct wire_reply_body reply = {
+        .tag = client_tag,
+        .status = (uint8_t)answer->status,
+        .leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica,
+        .ballot = self->leader,
+        .session = answer->session};
+    struct wire_message *m;
+    if (client->is_forwarded) {
+        m = api_reply_through_follower(self, client, &reply, out);
+    } else {
+        m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
+        m->client = *client;
+        m->reply = reply;
+    }
     m->payload = answer->payload == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(answer->payload);
 }
 

@@ -32,6 +32,8 @@ bool api_join(struct api *self, wire_time now, const struct wire_message *m, str
     uint64_t session = m->request.session, number = m->request.number;
     struct call *call = &self->calls[*place_of(self, session, number)];
     wire_time patience = call->conducted ? CONDUCTED_PATIENCE : PATIENCE;
+    if (self->open_bytes > (size_t)WIRE_BATCH_BYTES_MAX)
+        patience += (wire_time)self->open_bytes; /* a slow link takes a microsecond a byte */
     if (m->request.kind != WIRE_CALL_WRITE || session == 0 || !call->open ||
         call->session != session || call->number != number || now - call->taken_at >= patience)
         return false;

@@ -267,6 +267,21 @@ void api_read(struct api *self, wire_time now, uint64_t tag, struct buf *query,
               struct smr_out *out);
 bool api_holds_lease(const struct api *self, wire_time now);
 
+/* --- api_forward.c: calls that reach the leader through a follower ---------------------------- */
+
+/* Returns true for a REQUEST of a known kind with the mark WIRE_CALL_FORWARDED. */
+bool api_is_to_forward(const struct wire_message *m);
+/* At the follower: take such a REQUEST, and its answer. */
+void api_forward_request(struct api *self, const struct wire_message *m, struct smr_out *out);
+void api_receive_forwarded(struct api *self, const struct wire_message *m, struct smr_out *out);
+/* At the leader: takes the call. */
+void api_receive_forward(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out);
+/* Returns the message that answers it. The caller adds the payload. */
+struct wire_message *api_reply_through_follower(struct api *self, const struct wire_client *client,
+                                                const struct wire_reply_body *reply,
+                                                struct smr_out *out);
+
 /* --- api_results.c: tags, and the way back of each result ------------------------------------- */
 
 /* index: of a call or a watch; 0 for the other owners. */

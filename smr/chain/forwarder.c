@@ -485,6 +485,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     self->describe = describe;
     self->place = -1;
     self->ask_deadline = WIRE_NEVER;
+    smr_flow_init(&self->flow);
     smr_batcher_init(&self->batcher, &config->self, &self->counters);
     self->ask_round = smr_life(&config->self) << 32; /* answers to an earlier life may still come */
     smr_lag_init(&self->lag, config, &self->self);

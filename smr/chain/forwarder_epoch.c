@@ -394,6 +394,7 @@ static void become_active(struct forwarder *self, wire_time now, struct smr_out 
     self->held = self->recovered;
     self->next = self->held + 1;
     self->batcher.batched_at = now;
+    smr_flow_begin(&self->flow);
     self->refresh_at = self->last;
     chain_slots_advance(self);
     chain_slots_store_held(self, now, out);

@@ -191,7 +191,7 @@ static bool may_order(const struct forwarder *self)
 {
     wire_slot flight = self->next - 1 - self->acked;
     return self->submits.count > 0 && flight < WIRE_WINDOW_SLOTS &&
-           (flight == 0 || self->ring_bytes < WIRE_WINDOW_BYTES) &&
+           (flight == 0 || self->ring_bytes < self->flow.window) &&
            (flight < (wire_slot)WIRE_ROUNDS_MAX + self->view.count ||
             smr_calls_fill_batch(&self->submits));
 }
@@ -200,9 +200,11 @@ static void order(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     assert(forwarder_is_head(self) && self->state == FORWARDER_ACTIVE);
     assert(self->next > self->acked);
+    smr_flow_choose_calls(&self->flow, &self->submits);
     struct buf *batch = smr_batcher_next(&self->batcher, now, &self->submits, NULL);
     bool kept = chain_slots_keep(self, self->next, batch, false);
     assert(kept);
+    smr_flow_note_sent(&self->flow, now, self->next, self->ring_bytes);
     store(self, now, find(self, self->next), out);
     self->next++;
     buf_unref(&batch);
@@ -242,11 +244,12 @@ static void pass(struct forwarder *self, wire_time now, struct forwarder_slot *p
     m->payload = buf_ref(place->batch);
 }
 
-/* Only what is durable here; again what was not answered for long. */
+/* Only what is durable here; again what was not answered for long. A slow link takes a microsecond a byte. */
 static void pass_all(struct forwarder *self, wire_time now, bool overdue, struct smr_out *out)
 {
     if (!forwarder_is_settled(self) || forwarder_is_tail(self) || !self->linked)
         return;
+    wire_time patience = self->timing.resend + (self->owed_bytes < SMR_FLOW_WINDOW_MIN ? 0 : (wire_time)self->owed_bytes);
     for (wire_slot slot = self->taken + 1; slot <= self->last; slot++) {
         struct forwarder_slot *place = find(self, slot);
         assert(place != NULL && place->stored);
@@ -254,7 +257,7 @@ static void pass_all(struct forwarder *self, wire_time now, bool overdue, struct
             self->taken = slot;
         else if (!place->taken &&
                  (place->passed_at == 0 ||
-                  (overdue && now - place->passed_at >= self->timing.resend)))
+                  (overdue && now - place->passed_at >= patience)))
             pass(self, now, place, out);
     }
 }
@@ -360,6 +363,8 @@ void chain_slots_settle(struct forwarder *self, wire_time now, struct smr_out *o
         chain_slots_link(self, out);
     }
     refuse_for_room(self, now, out);
+    /* All links of the chain carry bytes at once. */
+    smr_flow_note_chosen(&self->flow, now, self->acked, SMR_FLOW_DELAY * self->view.count / 2);
     while (forwarder_is_head(self) && may_order(self))
         order(self, now, out);
     if (forwarder_is_tail(self) && forwarder_vouches(self) && self->acked > self->told_acked)

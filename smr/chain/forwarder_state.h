@@ -2,7 +2,7 @@
 #ifndef MADKV_SMR_CHAIN_FORWARDER_STATE_H
 #define MADKV_SMR_CHAIN_FORWARDER_STATE_H
 
-#include "smr/calls.h"
+#include "smr/flow.h"
 #include "smr/chain/forwarder.h"
 #include "smr/lag/lag.h"
 #include "smr/peers.h"
@@ -121,6 +121,7 @@ struct forwarder {
     uint32_t touched_any;              /* all of them */
 
     struct smr_calls submits;          /* head: commands waiting for a batch */
+    struct smr_flow flow;              /* head: how many bytes may be on their way down */
     struct smr_batcher batcher;        /* head: makes them into batches */
     struct smr_calls reads;            /* reads not judged yet */
     struct smr_calls dirty;            /* reads that wait for the tail to be asked */

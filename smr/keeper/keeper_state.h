@@ -402,6 +402,12 @@ void keep_note_difference(struct keeper *self, const struct wire_message *m, str
 /* All that was put is durable. */
 void keep_durable(const struct keeper *self, struct smr_out *out);
 
+/* --- relay.c --- */
+
+/* Take FORWARD, FORWARDED or ALIVE: from a sibling, and from a peer. */
+void relay_to_peer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void relay_from_peer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+
 /* --- pings.c --- */
 
 /* A commit has ended. Call it before durable_puts is raised. */

@@ -24,6 +24,8 @@ static wire_time round_due(const struct proposer *self)
 {
     size_t flight = self->flight_bytes;
     size_t waiting = self->submits.bytes;
+    if (flight >= self->flow.window)
+        return WIRE_NEVER;
     if (smr_calls_fill_batch(&self->submits))
         return 0;
     if (self->rounds == 0)
@@ -168,12 +170,14 @@ static void be_eager(struct proposer *self, wire_time now)
 
 void rounds_begin(struct proposer *self, wire_time now)
 {
+    smr_flow_begin(&self->flow);
     self->tricks =
         (struct round_tricks){.gather_due = WIRE_NEVER, .own_due = WIRE_NEVER, .eager_until = now};
 }
 
 void rounds_note_chosen(struct proposer *self, wire_time now, uint32_t answered)
 {
+    smr_flow_note_chosen(&self->flow, now, self->chosen, SMR_FLOW_DELAY);
     if (answered > 0) {
         self->tricks.expected = answered + (uint32_t)self->submits.count;
         self->tricks.expected_until = now + self->timing.gather;

@@ -19,12 +19,20 @@ static void give_way(struct proposer *self, wire_time now, struct smr_out *out)
                               out);
 }
 
+/* A leader's pings wait behind its large batches, and those of a successor would, too. */
+static size_t sending_bytes(const struct proposer *self, wire_time now)
+{
+    if (self->state != PROPOSER_LEADING)
+        return 0;
+    return now < self->flow.busy_until ? (size_t)WIRE_WINDOW_BYTES : self->flight_bytes;
+}
+
 void slow_wake(struct proposer *self, wire_time now, struct smr_out *out)
 {
     bool leads = self->state == PROPOSER_LEADING;
     self->lag.leads = leads;
     bool has_changed =
-        smr_lag_wake(&self->lag, now, self->known.voters, leads ? self->flight_bytes : 0, out);
+        smr_lag_wake(&self->lag, now, self->known.voters, sending_bytes(self, now), out);
     self->avoided = smr_lag_avoided_bits(&self->lag, now);
     if (has_changed && self->state == PROPOSER_FOLLOWING && self->spreads)
         proposer_tell_api(self, now, true, out);

@@ -39,6 +39,8 @@ void barrier_begin(struct quepaxa *self, wire_time now, struct smr_out *out)
     smr_calls_move(&base->reads, &base->confirming);
     base->read_acks = 0;
     base->counters.barriers++;
+    if (self->probe.barrier == self->barrier.number && !evidence_holds(base, now))
+        hedging_ask_about_leader(self, out); /* first, so that its answers come before the quorum */
     barrier_resend(self, ~0u, out);
 }
 

@@ -28,6 +28,25 @@ void hedging_suspect(struct quepaxa *self)
         return;
     self->probe.barrier = self->barrier.number + 1;
     self->probe.has_own_answer = false;
+    self->probe.misses_leader = self->probe.peer_hears_leader = false;
+}
+
+/* The question has no ballot, unlike that of a campaign. */
+void hedging_ask_about_leader(struct quepaxa *self, struct smr_out *out)
+{
+    struct proposer *base = &self->base;
+    for (wire_replica i = 0; i < base->replica_count; i++)
+        proposer_send(base, out, WIRE_MESSAGE_ASK, WIRE_ROLE_ACCEPTOR, i)->ask.ballot.replica =
+            base->self.replica;
+}
+
+void hedging_note_asked(struct quepaxa *self, const struct wire_message *m)
+{
+    bool hears = m->asked.verdict == WIRE_VERDICT_LEADER_LIVES;
+    if (m->sender.replica == self->base.self.replica)
+        self->probe.misses_leader = !hears;
+    else
+        self->probe.peer_hears_leader |= hears;
 }
 
 static void end_probe(struct quepaxa *self)
@@ -126,10 +145,12 @@ void hedging_ask_again(struct quepaxa *self, struct smr_out *out)
             self->barrier.number;
 }
 
-/* A replica whose own recorder is silent, too, would be no better leader. */
+/* A replica whose own recorder is silent, too, would be no better leader. Nor would one that alone
+ * misses the leader's heartbeats: their link is cut, and the two would depose each other in turn. */
 void hedging_end_grace(struct quepaxa *self, struct smr_out *out)
 {
-    if (self->probe.has_own_answer)
+    bool is_cut_off = self->probe.misses_leader && self->probe.peer_hears_leader;
+    if (self->probe.has_own_answer && !is_cut_off)
         hedging_bid(self);
     else
         hedging_refuse(self, out);

@@ -38,6 +38,8 @@ struct probe {
     uint64_t barrier;        /* number of the first one that counts; 0: there is no question */
     wire_time deadline;      /* the grace ends; WIRE_NEVER: it has not begun */
     bool has_own_answer;     /* the own recorder has answered */
+    bool misses_leader;      /* it has heard no heartbeat lately, ... */
+    bool peer_hears_leader;  /* ... and whether another recorder has */
     wire_time commit;        /* how long the own recorder's last commit took */
     struct wire_ballot dead; /* the last leader that was probed because its process had ended */
     struct smr_calls writes; /* hedged writes that wait for the answer */
@@ -141,6 +143,9 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
                           struct smr_out *out);
 /* Begins a probe, unless one or a bid is under way. */
 void hedging_suspect(struct quepaxa *self);
+/* Asks all recorders whether they hear the leader, and takes an answer. */
+void hedging_ask_about_leader(struct quepaxa *self, struct smr_out *out);
+void hedging_note_asked(struct quepaxa *self, const struct wire_message *m);
 /* Takes note of an answer to any barrier; and of a barrier's quorum. */
 void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, struct smr_out *out);
 void hedging_note_quorum(struct quepaxa *self, wire_time now);

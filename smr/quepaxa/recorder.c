@@ -3,6 +3,7 @@
  * one proposal and one more priority (wire/log/register.h), which fit the log's record of a slot. */
 #include "smr/quepaxa/recorder.h"
 
+#include "smr/flow.h"
 #include "smr/keeper/keeper_state.h"
 #include "wire/log/batch.h"
 #include "wire/log/register.h"
@@ -18,9 +19,10 @@ static_assert((DRAWS + 1) << SEAT_BITS <= WIRE_PRIORITY_TOP, "no draw reaches th
 struct recorder {
     struct wire_decided_body decided; /* as a proposer said last */
     struct wire_record_body
-        bid;          /* the newest step of the own proposer without the top priority ... */
-    wire_time bid_at; /* ... and when it came */
-    uint64_t draws;   /* priorities drawn so far */
+        bid;              /* the newest step of the own proposer without the top priority ... */
+    wire_time bid_at;     /* ... and when it came */
+    wire_time busy_until; /* a peer's large batches may fill its link until then */
+    uint64_t draws;       /* priorities drawn so far */
 };
 
 /* --- the register ----------------------------------------------------------------------------- */
@@ -163,6 +165,13 @@ static wire_time expected_commit(const struct keeper *self)
     return wire_time_min(self->pings.last_commit, EXPECTED_COMMIT_MAX);
 }
 
+/* Returns how late a living leader may answer a probe. A full link loses packets, which TCP resends. */
+static wire_time expected_delay(const struct keeper *self)
+{
+    const struct recorder *own = self->own;
+    return wire_time_max(expected_commit(self), self->now < own->busy_until ? SMR_FLOW_DELAY : 0);
+}
+
 /* Returns true if the own proposer has taken a step of a bid lately. */
 static bool own_proposer_bids(const struct keeper *self)
 {
@@ -214,7 +223,7 @@ static void receive_barrier(struct keeper *self, const struct wire_message *m, s
                                    .chosen = self->hard.chosen,
                                    .leads = leads ? self->leader : (struct wire_ballot){0},
                                    .bids = own_proposer_bids(self),
-                                   .commit = (uint64_t)expected_commit(self),
+                                   .commit = (uint64_t)expected_delay(self),
                                    .births = birth_generations(self)};
     self->reads_here |= m->sender.replica == self->self.replica;
 }
@@ -261,6 +270,8 @@ static void receive(struct keeper *self, wire_time now, const struct wire_messag
         note_decided(self, m, m->decided, out);
     else if (m->type == WIRE_MESSAGE_HAND)
         receive_hand(self, m, out);
+    else if (m->type == WIRE_MESSAGE_BARRIER && m->barrier.number == WIRE_BARRIER_NOTICE)
+        ((struct recorder *)self->own)->busy_until = now + SMR_FLOW_BUSY_TIME;
     else if (m->type == WIRE_MESSAGE_BARRIER)
         receive_barrier(self, m, out);
     else if (m->type == WIRE_MESSAGE_HEARTBEAT)

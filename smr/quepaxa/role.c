@@ -79,6 +79,8 @@ static void receive_answer(struct proposer *base, wire_time now, const struct wi
         receive_recorded((struct quepaxa *)base, now, m, out);
     else if (m->type == WIRE_MESSAGE_HIGHEST)
         barrier_receive((struct quepaxa *)base, now, m, out);
+    else if (m->type == WIRE_MESSAGE_ASKED)
+        hedging_note_asked((struct quepaxa *)base, m);
     else
         base->counters.senseless_messages++;
 }

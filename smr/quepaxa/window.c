@@ -158,6 +158,16 @@ void window_advance(struct quepaxa *self, wire_time now, struct smr_out *out)
 
 /* --- new slots -------------------------------------------------------------------------------- */
 
+/* The batch may delay this leader's answers to probes before any follower has received it. */
+static void announce_large_batch(struct proposer *base, struct smr_out *out)
+{
+    for (wire_replica i = 0; i < base->replica_count; i++) {
+        if (i != base->self.replica)
+            proposer_send(base, out, WIRE_MESSAGE_BARRIER, WIRE_ROLE_ACCEPTOR, i)->barrier.number =
+                WIRE_BARRIER_NOTICE;
+    }
+}
+
 static void propose(struct quepaxa *self, wire_time now, bool has_calls, struct smr_out *out)
 {
     struct proposer *base = &self->base;
@@ -165,6 +175,8 @@ static void propose(struct quepaxa *self, wire_time now, bool has_calls, struct 
     size_t waiting = base->submits.count;
     assert(instance->own == NULL && base->rounds < WIRE_QUEPAXA_SLOTS);
     base->batcher.depth = base->rounds;
+    if (has_calls)
+        smr_flow_choose_calls(&base->flow, &base->submits);
     struct buf *batch = has_calls
                             ? smr_batcher_next(&base->batcher, now, &base->submits, &base->queue_us)
                             : smr_batcher_build(&base->batcher, now, NULL, 0);
@@ -175,6 +187,8 @@ static void propose(struct quepaxa *self, wire_time now, bool has_calls, struct 
     self->bid_slots -= self->bid_slots > 0 && base->next > base->fill;
     if (!self->leads || !has_top(self))
         base->tricks.eager_until = wire_time_max(base->tricks.eager_until, now + 1);
+    if (self->leads && base->flight_bytes + batch->size >= SMR_FLOW_WINDOW_MIN)
+        announce_large_batch(base, out);
     leading_propose(base, now, base->next, batch, (uint32_t)(waiting - base->submits.count), out);
     self->told = base->chosen;
     base->next++;

@@ -372,7 +372,8 @@ def test_a_client_recipe_takes_one_call(place):
 
 
 TEXTS = sorted([*glob.glob("**/README.md", root_dir=local.ROOT, recursive=True), "tests/CONTRIBUTING.md",
-                "client/following.md", "client/ranges.md", "server/operating.md", "server/failures.md"])
+                "client/following.md", "client/ranges.md", "server/operating.md", "server/failures.md",
+                "server/links.md"])
 
 
 def recipes_there_are():

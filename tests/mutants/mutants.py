@@ -167,7 +167,7 @@ MUTANTS = [
      "keeper_list(self, from, self->hard.chosen, true, &damaged, out);",
      "keeper_list(self, from, self->highest, true, &damaged, out);", "unit-smr"),
     ("Accepts never sent again", "smr/proposer/leading.c",
-     "now - p->sent_at[i] >= resend_patience(self, i))", "resend_patience(self, i) < 0)"),
+     "now - p->sent_at[i] >= resend_patience(self, p, i))", "resend_patience(self, p, i) < 0)"),
     ("chosen slots never fed again", "smr/keeper/learner.c",
      "        self->fed = self->applied;\n        self->fed_bytes = 0;\n",
      "        self->fed_bytes = 0;\n"),

@@ -175,10 +175,10 @@ static bool has_fetching_replica(const struct sim *sim, const struct sim_cluster
 }
 
 /* An election takes two commits. A bid takes three for each of its three windows, each of which may wait for another
- * commit, and the first bid may lose. That counts only where all disks are slow. */
+ * commit. That counts only where all disks are slow. */
 static wire_time leader_within(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    return SIM_LEADER_WITHIN + (group->protocol == WIRE_PROTOCOL_QUEPAXA ? 2 * 18 * sim->weather.commit_min : 0);
+    return SIM_LEADER_WITHIN + (group->protocol == WIRE_PROTOCOL_QUEPAXA ? 18 * sim->weather.commit_min : 0);
 }
 
 /* A replica leads by QuePaxa only once it has decided a slot. No protocol decides one while its majority needs a

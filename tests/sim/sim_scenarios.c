@@ -259,6 +259,16 @@ static void slow_machine(struct sim *sim)
     sim->workload.calls_min = 250;
 }
 
+/* The link between two machines stays cut (sim_links.h). */
+static void cut_link(struct sim *sim)
+{
+    no_faults(sim);
+    sim->weather.cut_only = true;
+    sim->weather.amid_fetch = 0;
+    sim->workload.calls_min = 200;
+    sim->workload.think_max = 250 * WIRE_MS;
+}
+
 /* Leaders die, one after the other. */
 static void deaths(struct sim *sim)
 {
@@ -398,6 +408,7 @@ static const struct scenario {
     {"far_deaths", 25, ELECTED, far_deaths},
     {"slow_disks", 25, ELECTED, slow_disks},
     {"thin_links", 25, ELECTED, thin_links},
+    {"cut_link", 60, 0, cut_link},
     {"mixture", 1000, OPERATED | MIXED, NULL},
 };
 

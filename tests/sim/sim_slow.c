@@ -69,8 +69,7 @@ wire_time sim_slow_delay(const struct sim *sim, const struct sim_node *node,
 
 /* --- the scene -------------------------------------------------------------------------------- */
 
-/* Returns the sum of all groups' elections and epochs. */
-static uint64_t count_changes(const struct sim *sim)
+uint64_t sim_slow_count_changes(const struct sim *sim)
 {
     uint64_t count = 0;
     for (int i = 0; i < sim->node_count; i++) {
@@ -82,7 +81,7 @@ static uint64_t count_changes(const struct sim *sim)
     return count;
 }
 
-static bool is_settled(const struct sim *sim)
+bool sim_slow_is_settled(const struct sim *sim)
 {
     for (int i = 0; i < sim->group_count; i++) {
         const struct sim_cluster_group *group = &sim->groups[i];
@@ -116,13 +115,13 @@ static void begin_scene(struct sim *sim)
     struct sim_slowness slowness = draw_slowness(sim, sim->faults_end);
     if (group->group == WIRE_GROUP_MANAGERS && slowness.kind == SIM_SLOW_DISK)
         slowness.kind = SIM_SLOW_PROCESS;
-    *scene =
-        (struct sim_slow_scene){.began = sim->now, .victim = -1, .allowed = count_changes(sim)};
+    *scene = (struct sim_slow_scene){
+        .began = sim->now, .victim = -1, .allowed = sim_slow_count_changes(sim)};
     if (group->plan.seats < 3 || sim_chance(sim, 200)) {
         for (int i = 0; i < group->plan.seats; i++)
             make_slow(sim, &nodes[i], slowness);
         sim->happenings->slow_groups++;
-        if (group->protocol == WIRE_PROTOCOL_QUEPAXA)
+        if (group->protocol == WIRE_PROTOCOL_QUEPAXA && slowness.kind < SIM_SLOW_DISK)
             scene->allowed = UINT64_MAX; /* whichever replica runs just now takes over */
         return;
     }
@@ -174,7 +173,7 @@ bool sim_slow_look(struct sim *sim)
         return false;
     sim_health_ask(sim); /* so that each group writes, wherever the keys are */
     if (scene->began == 0) {
-        if (sim->now >= BEGINS && is_settled(sim))
+        if (sim->now >= BEGINS && sim_slow_is_settled(sim))
             begin_scene(sim);
         return true;
     }
@@ -185,8 +184,8 @@ bool sim_slow_look(struct sim *sim)
         if (i != scene->victim && node->alive && calls_itself_slow(sim, node, NULL))
             sim_fail(sim, "node %d calls itself slow, and is no slower than its peers", i);
     }
-    if (count_changes(sim) > scene->allowed)
+    if (sim_slow_count_changes(sim) > scene->allowed)
         sim_fail(sim, "%" PRIu64 " needless changes of leaders or members",
-                 count_changes(sim) - scene->allowed);
+                 sim_slow_count_changes(sim) - scene->allowed);
     return true;
 }

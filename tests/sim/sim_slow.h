@@ -43,6 +43,10 @@ void sim_slow_strike(struct sim *sim, struct sim_node *node, wire_time until);
 /* Begins the scene once all groups are led, and then judges it. Call it ten times a second, until
  * it returns false. */
 bool sim_slow_look(struct sim *sim);
+/* Returns true if each group has a leader, or a whole chain. */
+bool sim_slow_is_settled(const struct sim *sim);
+/* Returns the sum of all groups' elections and epochs. */
+uint64_t sim_slow_count_changes(const struct sim *sim);
 
 /* Returns the end of the pause that holds this event up, or 0. */
 wire_time sim_slow_pause_end(const struct sim *sim, const struct sim_node *node,

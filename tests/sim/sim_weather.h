@@ -31,22 +31,23 @@ struct sim_weather {
     wire_time lazy;       /* how long a commit that nobody waits for is put off */
     unsigned stall;       /* of a commit to take up to a second */
     unsigned hiccups;     /* of a step to wait for its processor for up to 20 ms */
-    unsigned bandwidth;   /* bytes per millisecond from one replica to another; 0: no limit */
-    unsigned long_saves;  /* of a step of a checkpointer to take up to 12 s */
-    unsigned drift;       /* of clocks, in per mille of the time, either way */
-    unsigned old;         /* of a server to begin with an older version of the program */
-    unsigned upgrades;    /* of a restart to end that */
-    wire_time distance;   /* between nodes: what every message takes at least (sim_far.c) */
-    unsigned own_leases;  /* of a start to be of a version that knows one length of leases */
-    unsigned wipes;       /* of a restart to find an empty disk or a damaged hard state */
-    uint64_t kinds;       /* bit per kind of fault that strikes: see sim_faults.c */
-    bool stalls_only;     /* nothing else goes wrong, so service must go on soon */
-    bool short_reigns;    /* leaders are cut off from some replicas as soon as they lead */
-    bool is_hasty;        /* QuePaxa: all delays of hedging are zero */
-    bool hunts_leaders;   /* QuePaxa: whoever begins to lead is stalled at once */
-    bool deaths_only;     /* likewise: leaders die, and another one must lead soon */
-    bool fills_only;      /* likewise: disks fill up, and what frees room must go on */
-    bool slow_only;       /* likewise: a machine is slow, and its group must route around it */
+    unsigned bandwidth;  /* bytes per millisecond from one node or client to another; 0: no limit */
+    unsigned long_saves; /* of a step of a checkpointer to take up to 12 s */
+    unsigned drift;      /* of clocks, in per mille of the time, either way */
+    unsigned old;        /* of a server to begin with an older version of the program */
+    unsigned upgrades;   /* of a restart to end that */
+    wire_time distance;  /* between nodes: what every message takes at least (sim_far.c) */
+    unsigned own_leases; /* of a start to be of a version that knows one length of leases */
+    unsigned wipes;      /* of a restart to find an empty disk or a damaged hard state */
+    uint64_t kinds;      /* bit per kind of fault that strikes: see sim_faults.c */
+    bool stalls_only;    /* nothing else goes wrong, so service must go on soon */
+    bool short_reigns;   /* leaders are cut off from some replicas as soon as they lead */
+    bool is_hasty;       /* QuePaxa: all delays of hedging are zero */
+    bool hunts_leaders;  /* QuePaxa: whoever begins to lead is stalled at once */
+    bool deaths_only;    /* likewise: leaders die, and another one must lead soon */
+    bool fills_only;     /* likewise: disks fill up, and what frees room must go on */
+    bool cut_only;       /* likewise: a link stays cut, and calls must go on */
+    bool slow_only;      /* likewise: a machine is slow, and its group must route around it */
     bool old_directories; /* an older version has made all directories of the founding */
     bool short_own_waits; /* movers renew their copies early */
     wire_time fault_gap;  /* between faults, on average */

@@ -66,6 +66,8 @@ static bool head_is_refused(struct span head, const struct wire_message *sent)
 static bool call_is_refused(struct span body, const struct wire_message *sent)
 {
     int kind = sent->request.kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT);
+    if ((kind & WIRE_CALL_FORWARDED) != 0)
+        return false; /* a follower passes any body on */
     if (kind == WIRE_CALL_OPEN || kind == WIRE_CALL_CLOSE || kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY)
         return body.size > 0;
     struct wire_kv_call kv;

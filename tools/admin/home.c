@@ -5,7 +5,7 @@
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 
-enum { AGAIN_MS = 100 };
+enum { AGAIN_MS = 100, DETOUR_MS = 2000 };
 
 static struct {
     uint64_t cluster;                /* see admin_home_cluster */
@@ -93,6 +93,20 @@ static struct sight look(void)
     return sight;
 }
 
+/* Returns true if the leader is among the silent managers, but answers through another one. */
+static bool forwards_to_leader(const struct sight *sight)
+{
+    enum wire_map_verdict verdict;
+    struct wire_shape shape;
+    if (sight->other != 0 || sight->own.count == 0 || sight->own.count == home.managers.count ||
+        client_read_shape(sight->own.addresses, sight->own.count, false, DETOUR_MS, &verdict,
+                          &shape) != WIRE_OK)
+        return false;
+    bool is_home = shape.map.cluster == home.cluster;
+    wire_shape_free(&shape);
+    return is_home;
+}
+
 const char *admin_home_find_managers(const struct admin *admin, struct admin_home_managers *found)
 {
     *found = (struct admin_home_managers){.count = admin->managers.count};
@@ -105,7 +119,7 @@ const char *admin_home_find_managers(const struct admin *admin, struct admin_hom
     do {
         sight = look();
         *found = sight.own;
-        if (sight.has_leader)
+        if (sight.has_leader || forwards_to_leader(&sight))
             return NULL;
         if (sight.other != 0 && sight.own.count == 0 &&
             client_clock() >= begun + CLIENT_ASTRAY_AFTER)

@@ -22,8 +22,8 @@ struct admin_home_managers {
     size_t count;                                  /* how many */
 };
 /* Finds the managers that answer for the cluster, and waits up to ADMIN_MANAGERS_MS until one of
- * them leads. While the cluster is not known, these are the given ones. Returns
- * NULL, or what went wrong. */
+ * them leads or forwards to the leader. While the cluster is not known, these are the given ones.
+ * Returns NULL, or what went wrong. */
 const char *admin_home_find_managers(const struct admin *admin, struct admin_home_managers *found);
 /* Names both clusters, in a text like that of admin_problem. */
 const char *admin_home_explain(uint64_t other);

@@ -20,6 +20,7 @@ enum {
     STALL_US = 1000000,        /* a leader that waits so long for its own disk is named */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
+    DETOUR_MS = 3000,   /* a shorter detour may come from a few lost packets */
     STALLED_MS = 60000, /* an order that makes no progress for so long is a problem */
 };
 
@@ -471,8 +472,25 @@ static bool should_reach(const struct subject *of, uint64_t group)
            has_steady_leader(picture_group(of->picture, group));
 }
 
+static bool takes_detour(const struct subject *of, bool to_managers,
+                         char text[PICTURE_REASON_BYTES])
+{
+    char leader[WIRE_NODE_TEXT_MAX], relay[WIRE_NODE_TEXT_MAX];
+    uint32_t group = (uint32_t)picture_figure(of->replica, "detour.group").value;
+    if (picture_figure(of->replica, "detour.age_ms").value < DETOUR_MS ||
+        (group == WIRE_GROUP_MANAGERS) != to_managers)
+        return false;
+    wire_node_text(group, (wire_replica)picture_figure(of->replica, "detour.leader_replica").value,
+                   leader);
+    wire_node_text(group, (wire_replica)picture_figure(of->replica, "detour.relay_replica").value,
+                   relay);
+    return say(text, "%s cannot reach %s; %s forwards its calls", of->name, leader, relay);
+}
+
 static bool leader_misses_managers(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
+    if (takes_detour(of, true, text))
+        return true;
     struct picture_number reaches = picture_figure(of->replica, "topology.managers_reachable");
     return reaches.known && reaches.value == 0 && should_reach(of, WIRE_GROUP_MANAGERS) &&
            say(text, "%s leads, but does not reach the managers", of->name);
@@ -480,6 +498,8 @@ static bool leader_misses_managers(const struct subject *of, char text[PICTURE_R
 
 static bool leader_misses_partition(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
+    if (takes_detour(of, false, text))
+        return true;
     uint64_t partition = picture_figure(of->replica, "probe.partition").value;
     return picture_figure(of->replica, "probe.unanswered_ms").value >= REACH_MS &&
            should_reach(of, partition) &&

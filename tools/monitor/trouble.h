@@ -87,7 +87,7 @@
     X(MISSES_PARTITION, "misses_partition", true, leader_misses_partition,                         \
       "check that it can connect to that partition's addresses for clients")                       \
     X(KEYS_WAIT, "keys_wait", false, group_keeps_keys,                                             \
-      "bring that partition back: it frees the keys by itself")                                    \
+      "start that partition, or mend the network to it: it frees the keys")                        \
     X(ORDER_STALLS, "order_stalls", false, order_stalls,                                           \
       "repeat the command: it says what it waits for")                                             \
     X(BAD_LIST, "bad_list", true, replica_has_bad_list,                                            \

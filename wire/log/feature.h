@@ -33,7 +33,7 @@
       16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */      \
     X(MANAGERS, 17) /* of managers: their number changes (manager/own_group.h) */                  \
     X(ORIGIN, 18)   /* of managers: the source of a restore (wire/cluster/origin.h) */             \
-    X(DOUBT, 19)    /* the messages SOUNDNESS and ROOM, and the order KEEP; no command needs it */ \
+    X(DOUBT, 19)    /* the messages SOUNDNESS to ALIVE, and the order KEEP; no command needs it */ \
     X(TRIM,                                                                                        \
       20) /* a full session table drops large answers, not sessions (smr/applier/session.h) */     \
     X(DATES, 21)    /* of managers: the order SET of the access list (wire/auth/access.h) */       \

@@ -24,6 +24,7 @@
 #define count_ballot 2
 #define count_births (2 * WIRE_REPLICA_COUNT_MAX)
 #define count_generations WIRE_REPLICA_COUNT_MAX
+#define count_client 6
 #define count_electorate WIRE_ELECTORATE_VALUES
 
 enum {
@@ -58,6 +59,31 @@ static void code_electorate(struct wire_codec codec, struct wire_electorate *ele
         wire_electorate_write(codec.out, electorate);
 }
 
+/* Returns the size. */
+static size_t code_bytes(struct wire_codec codec, void *bytes, size_t size, size_t size_max)
+{
+    struct span field = span_of(bytes, size);
+    wire_code_bin(codec, &field, size_max);
+    if (codec.reads && field.size > 0)
+        memcpy(bytes, field.data, field.size);
+    return field.size;
+}
+
+static void code_client(struct wire_codec codec, struct wire_client *client)
+{
+    if (codec.reads)
+        *client = (struct wire_client){0};
+    size_t size = code_bytes(codec, client->bytes, client->size, sizeof client->bytes);
+    if (codec.reads)
+        client->size = (uint8_t)size;
+    size = code_bytes(codec, client->prefix, strlen(client->prefix), sizeof client->prefix - 1);
+    WIRE_EXPECT(codec, size == strlen(client->prefix));
+    code_u8(codec, &client->right);
+    code_flag(codec, &client->is_held_back);
+    code_flag(codec, &client->is_read);
+    code_u64(codec, &client->salt);
+}
+
 struct text {
     char *at;    /* next byte to write */
     size_t left; /* room, with the NUL */
@@ -84,6 +110,7 @@ static void add(struct text *text, const char *format, ...)
 #define print_ballot(text, value) add(text, "%" PRIu64 ".%u", (value).round, (value).replica)
 #define print_births(text, value) print_all_births(text, &(value))
 #define print_generations(text, value) print_all_generations(text, &(value))
+#define print_client(text, value) add(text, "right/%u", (value).right)
 #define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
 
 static void print_all_births(struct text *text, const struct wire_births *births)

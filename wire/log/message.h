@@ -83,6 +83,19 @@ struct wire_generations {
 /* The highest slot that a message can hold. No peer has that snapshot, so each living one denies it and names its own. */
 #define WIRE_SNAPSHOT_PROBE (UINT64_MAX / 2)
 
+/* The routing id of a client's connection. The transport knows it, so only forwarded calls encode it. */
+struct wire_client {
+    uint8_t size;                            /* bytes used; 0: no client */
+    uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
+    uint8_t right;                           /* enum wire_right of the connection's key */
+    bool is_held_back;                       /* by the door's gate: this call has to come again */
+    bool is_read;                            /* the API's word: the door may send BUSY in place of this call's answer */
+    bool is_forwarded;                       /* the connection is at a follower (smr/api/api_forward.c) */
+    uint8_t hedge;                           /* the marks HEDGED and URGENT, which the API took off this call's kind */
+    char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
+    uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
+};
+
 /* Field kinds: (kind) -> C type, reader, writer and printer in message.c. */
 #define WIRE_TYPE_u8 uint8_t
 #define WIRE_TYPE_u64 uint64_t
@@ -93,6 +106,7 @@ struct wire_generations {
 #define WIRE_TYPE_births struct wire_births
 #define WIRE_TYPE_generations struct wire_generations
 #define WIRE_TYPE_electorate struct wire_electorate
+#define WIRE_TYPE_client struct wire_client
 
 /* `births` of an acceptor's answers: the disks its peers are known to speak from. A vote of an older
  * disk than any vote beside it names must not count. */
@@ -395,8 +409,10 @@ struct wire_generations {
     F(slot, stored) F(generations, births)
 /* "Which is the highest slot that you have?" */
 #define WIRE_BARRIER_FIELDS(F) F(u64, number)
+/* With this number it only announces large batches. Programs of commit 744dade answer it, to no effect. */
+#define WIRE_BARRIER_NOTICE UINT64_MAX
 /* chosen: the recorder's bar. leads: the ballot of its own proposer, if that one leads; bids: it is trying to. commit: how
- * long its last commit took, in microseconds. */
+ * long its last commit took, in microseconds; more while large batches arrive. */
 #define WIRE_HIGHEST_FIELDS(F)                                                                     \
     F(u64, number) F(slot, slot) F(slot, chosen) F(ballot, leads) F(flag, bids) F(u64, commit)  \
     F(generations, births)
@@ -457,6 +473,13 @@ struct wire_generations {
  * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From a peer: what its proposer said
  * last; and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
+
+/* --- cut and full links: keepers carry these to `peer` (smr/keeper/relay.c) ---------------------------- */
+/* A client's REQUEST from a follower's API to the leader's, and the REPLY on its way back. */
+#define WIRE_FORWARD_FIELDS(F) F(replica, peer) F(client, caller) WIRE_REQUEST_FIELDS(F)
+#define WIRE_FORWARDED_FIELDS(F) F(replica, peer) F(client, caller) WIRE_REPLY_FIELDS(F)
+/* "I lead in this ballot, and my heartbeats wait behind large batches." An acceptor that follows it sends the same back. */
+#define WIRE_ALIVE_FIELDS(F) F(replica, peer) F(ballot, ballot)
 
 /*  (NAME, name, has payload) */
 #define WIRE_MESSAGES(M)                                                                           \
@@ -556,7 +579,10 @@ struct wire_generations {
     M(HIGHEST, highest, false)                                                                     \
     M(TOPOLOGY, topology, true)                                                                    \
     M(SOUNDNESS, soundness, false)                                                                 \
-    M(ROOM, room, false)
+    M(ROOM, room, false)                                                                           \
+    M(FORWARD, forward, true)                                                                      \
+    M(FORWARDED, forwarded, true)                                                                  \
+    M(ALIVE, alive, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -575,18 +601,6 @@ enum wire_type {
 WIRE_MESSAGES(M)
 #undef M
 #undef F
-
-/* The routing id of a client's connection. Not part of the encoding: the transport knows it. */
-struct wire_client {
-    uint8_t size;                            /* bytes used; 0: no client */
-    uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
-    uint8_t right;                           /* enum wire_right of the connection's key */
-    bool is_held_back;                       /* by the door's gate: this call has to come again */
-    bool is_read;                            /* the API's word: the door may send BUSY in place of this call's answer */
-    uint8_t hedge;                           /* the marks HEDGED and URGENT, which the API took off this call's kind */
-    char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
-    uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
-};
 
 struct wire_message {
     enum wire_type type;       /* which member of the union is meant */
@@ -658,6 +672,12 @@ enum wire_call_kind {
 enum {
     WIRE_CALL_HEDGED = 64, /* a follower serves the call if the leader does not answer it */
     WIRE_CALL_URGENT = 32, /* beside HEDGED: a follower proposes the call although it reaches the leader */
+};
+
+/* Marks of a detour (client/core/core_detour.c). Programs up to commit 744dade refuse such a kind as MALFORMED. */
+enum {
+    WIRE_CALL_FORWARDED = 16,   /* on a kind: a follower passes the call on to its leader; any other replica refuses it */
+    WIRE_REPLY_FORWARDED = 128, /* on the status of a REPLY: it is that leader's answer */
 };
 
 /* What became of a call (REPLY, RESULT and REFUSED). */

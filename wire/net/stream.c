@@ -6,6 +6,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "wire/base/limits.h"
@@ -14,6 +15,7 @@ enum {
     IN_BYTES = 16 * 1024, /* room to receive at first; it grows to hold the largest message */
     IN_BYTES_MAX = 2 * WIRE_FRAME_BYTES_MAX,
     KEPT_BYTES = 1024 * 1024, /* a larger room is given back once it is empty */
+    MOVING_MS = 500,          /* TCP resends a lost packet sooner */
 };
 
 /* The port is chosen with the connection, or few connections would take all ports. */
@@ -101,6 +103,17 @@ void wire_stream_watch(int descriptor, int idle_s, int probes, int unacked_ms)
         return;
     set_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, idle_s);
     set_option(descriptor, IPPROTO_TCP, TCP_KEEPCNT, probes);
+}
+
+bool wire_stream_is_moving(const struct wire_stream *self)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof info;
+    int backlog;
+    if (getsockopt(self->descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || ioctl(self->descriptor, TIOCOUTQ, &backlog) != 0)
+        return false;
+    bool sends = backlog >= IN_BYTES && info.tcpi_unacked > 0 && info.tcpi_last_ack_recv < MOVING_MS;
+    return sends || (wire_stream_rest(self).size > 0 && info.tcpi_last_data_recv < MOVING_MS);
 }
 
 void wire_stream_release(struct wire_stream *self)

@@ -43,6 +43,8 @@ bool wire_stream_adopt(struct wire_stream *self, int epoll, void *owner, int des
 /* Of a socket's peer: the kernel asks whether it is there when nothing came for `idle_s`, and so often again, `probes`
  * times (0: as often and as many times as the system has it); and gives it up if it acknowledges nothing for `unacked_ms`. */
 void wire_stream_watch(int descriptor, int idle_s, int probes, int unacked_ms);
+/* Returns true if the peer is taking a backlog of bytes, or sending the rest of a message, just now. */
+bool wire_stream_is_moving(const struct wire_stream *self);
 /* Closes the descriptor and keeps no memory. Of a closed one: nothing. */
 void wire_stream_release(struct wire_stream *self);
 /* Likewise, and ends the connection even if a child process has it, too. */

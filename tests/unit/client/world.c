@@ -1,5 +1,7 @@
 #include "tests/unit/client/world.h"
 
+#include "client/core/core_inside.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -62,6 +64,9 @@ void world_carry_out(struct world *world)
         if (effect->kind == CLIENT_SEND && effect->message.type == WIRE_MESSAGE_STATUS_ASK) {
             ck_assert_uint_eq(effect->to.group, WIRE_GROUP_MANAGERS);
             world->status_asks++;
+        } else if (effect->kind == CLIENT_SEND && effect->message.request.tag == REQUEST_PING_TAG) {
+            world->ping = (struct sent){effect->to, effect->message};
+            world->ping.message.payload = NULL;
         } else if (effect->kind == CLIENT_SEND && effect->message.request.kind == WIRE_CALL_LEADER) {
             ck_assert_uint_eq(effect->message.payload->size, 0);
             world->questions++;

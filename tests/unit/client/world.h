@@ -27,6 +27,7 @@ struct world {
     struct sent question;      /* the last of them; its payload is not kept */
     uint32_t refreshes;        /* questions for the topology, so far */
     struct sent refresh;       /* the last of them; its payload is not kept */
+    struct sent ping;          /* the last ping; its payload is not kept */
     bool ignores_refreshes;    /* else the world answers each at once: nothing has changed */
     struct sent *sends;        /* not looked at yet, oldest first */
     size_t send_count;         /* how many */

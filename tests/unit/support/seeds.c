@@ -57,6 +57,18 @@ static struct wire_births random_births(struct wire_random *random)
     return births;
 }
 
+static struct wire_client random_client(struct wire_random *random)
+{
+    struct wire_client client = {.salt = wire_random_next(random)};
+    client.size = (uint8_t)wire_random_below(random, WIRE_CLIENT_ID_BYTES_MAX + 1);
+    client.right = (uint8_t)wire_random_below(random, 4);
+    client.is_held_back = client.salt & 1;
+    client.is_read = client.salt & 2;
+    memset(client.bytes, 'i', client.size);
+    memset(client.prefix, 'p', wire_random_below(random, WIRE_PREFIX_BYTES));
+    return client;
+}
+
 static struct wire_generations random_generations(struct wire_random *random)
 {
     struct wire_generations births;

@@ -204,18 +204,21 @@ static void submit_large(uint64_t tag)
 
 TEST(test_proposer_makes_no_batch_larger_than_an_acceptor_takes)
 {
-    campaign_open(stand, 0, 0);
+    struct wire_ballot ballot = campaign_open(stand, 0, 0);
     for (uint64_t tag = 1; tag <= 3; tag++)
         submit_large(tag);
     stand_settle(stand);
-    for (wire_slot slot = 2; slot <= 4; slot++) {
+    for (wire_slot slot = 2; slot <= 3; slot++) {
         for (int i = 0; i < 5; i++) {
             const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_ACCEPT);
             ck_assert_uint_eq(m->accept.slot, slot);
             ck_assert_int_eq(wire_batch_check(buf_span(m->payload)), WIRE_OK);
         }
     }
-    stand_nothing(stand);
+    stand_nothing(stand); /* the window is full */
+    choose(ballot, 2);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ACCEPT)->accept.slot, 4);
 }
 
 TEST(test_proposer_counts_log_time_between_batches_and_at_most_a_second)

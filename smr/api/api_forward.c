@@ -1,0 +1,112 @@
+/* A follower forwards the calls of a client that cannot reach the leader (client/core/core_detour.c).
+ *
+ *     client --REQUEST--> follower --FORWARD--> leader
+ *     client <--REPLY---- follower <-FORWARDED- leader
+ *
+ * The follower keeps no state and judges nothing. The leader takes the call as if it had come in
+ * there, with the client's session and the right of the client's key. So a write counts once, and a
+ * read is as current as any other. No call is forwarded twice, since the follower takes its mark off.
+ *
+ * Both append to the id of the client's connection, so that the answer finds its way back. The
+ * follower appends a number of its process, since its next process uses the same ids for other
+ * clients. The leader appends the follower's seat. */
+#include "smr/api/api_state.h"
+
+enum { PROCESS_BYTES = sizeof(uint64_t) };
+
+/* --- at the follower -------------------------------------------------------------------------- */
+
+bool api_is_to_forward(const struct wire_message *m)
+{
+    int kind = m->request.kind ^ WIRE_CALL_FORWARDED;
+    return (kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT)) < WIRE_CALL_KINDS ||
+           kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY;
+}
+
+void api_forward_request(struct api *self, const struct wire_message *m, struct smr_out *out)
+{
+    bool knows_leader = !ballot_is_none(self->leader) && self->leader.replica != self->self.replica;
+    bool is_meant = api_means_us(self, m);
+    if (!is_meant || !knows_leader || m->client.size + PROCESS_BYTES >= WIRE_CLIENT_ID_BYTES_MAX) {
+        const struct api_answer refusal = {.status = is_meant ? WIRE_STATUS_NOT_LEADER
+                                                              : WIRE_STATUS_WRONG_GROUP};
+        api_send_reply(self, &m->client, m->request.tag, &refusal, out);
+        return;
+    }
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
+    s->forward = (struct wire_forward_body){.peer = self->leader.replica,
+                                            .caller = m->client,
+                                            .tag = m->request.tag,
+                                            .kind = m->request.kind ^ WIRE_CALL_FORWARDED,
+                                            .session = m->request.session,
+                                            .number = m->request.number,
+                                            .lowest = m->request.lowest};
+    wire_put_u64(s->forward.caller.bytes + m->client.size, self->opener);
+    s->forward.caller.size += PROCESS_BYTES;
+    s->payload = buf_ref(m->payload);
+    self->counters.requests_forwarded += s->forward.kind < WIRE_CALL_LEADER;
+}
+
+void api_receive_forwarded(struct api *self, const struct wire_message *m, struct smr_out *out)
+{
+    const struct wire_forwarded_body *answer = &m->forwarded;
+    const struct wire_client *caller = &answer->caller;
+    if (caller->size <= PROCESS_BYTES ||
+        wire_get_u64(caller->bytes + caller->size - PROCESS_BYTES) != self->opener) {
+        self->counters.results_unclaimed++;
+        return;
+    }
+    struct wire_message *s =
+        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
+    s->client = *caller;
+    s->client.size -= PROCESS_BYTES;
+    s->reply = (struct wire_reply_body){.tag = answer->tag,
+                                        .status = answer->status | WIRE_REPLY_FORWARDED,
+                                        .leader = answer->leader,
+                                        .ballot = answer->ballot,
+                                        .session = answer->session};
+    s->payload = buf_ref(m->payload);
+}
+
+/* --- at the leader ---------------------------------------------------------------------------- */
+
+void api_receive_forward(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out)
+{
+    const struct wire_forward_body *call = &m->forward;
+    struct wire_message request = {
+        .type = WIRE_MESSAGE_REQUEST,
+        .sender = {.cluster = self->self.cluster, .group = self->self.group},
+        .client = call->caller,
+        .request = {.tag = call->tag,
+                    .kind = call->kind,
+                    .session = call->session,
+                    .number = call->number,
+                    .lowest = call->lowest},
+        .payload = m->payload};
+    if (call->caller.size == WIRE_CLIENT_ID_BYTES_MAX) {
+        self->counters.senseless_messages++;
+        return;
+    }
+    request.client.bytes[request.client.size++] = call->peer;
+    request.client.is_forwarded = true;
+    api_receive_request(self, now, &request, out);
+}
+
+struct wire_message *api_reply_through_follower(struct api *self, const struct wire_client *client,
+                                                const struct wire_reply_body *reply,
+                                                struct smr_out *out)
+{
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARDED, WIRE_ROLE_ACCEPTOR);
+    s->forwarded = (struct wire_forwarded_body){.peer = client->bytes[client->size - 1],
+                                                .caller = *client,
+                                                .tag = reply->tag,
+                                                .status = reply->status,
+                                                .leader = reply->leader,
+                                                .ballot = reply->ballot,
+                                                .session = reply->session};
+    s->forwarded.caller.size--;
+    return s;
+}

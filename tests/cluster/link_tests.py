@@ -1,0 +1,79 @@
+"""One cut link between machines stops no call."""
+
+import itertools
+import threading
+
+import pytest
+
+from harness import in_own_network
+from lab import cluster as local, links, network
+from lab.checks import wait_until
+from lab.guests import python_module
+from lab.processes import execute
+
+
+def lock_and_count(client):
+    with client.lock("turn", ttl=120):
+        client.put("turns", str(int(client.get("turns") or 0) + 1))
+
+
+def start_watch(cluster, net, machine):
+    """Returns a list that grows by each value of one account, as a watcher on that machine sees them."""
+    seen = []
+
+    def watch():
+        with python_module().Client(cluster.manager_addrs, notice=None) as client:
+            for event in client.watch(prefix="account/"):
+                if event.key == links.accounts("0")[0].encode():
+                    seen.append(int(event.value))
+    with net.visit(machine):
+        threading.Thread(target=watch, daemon=True).start()
+    return seen
+
+
+def wait_for_watches(watches, loop):
+    count = len(loop.ends)
+    wait_until("seen by each watcher", lambda: all(seen and seen[-1] >= count for seen in watches), links.LIMIT_S)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", local.PROTOCOLS)
+@in_own_network
+def test_each_link_is_cut_under_transactions_a_lock_and_a_watch(place, protocol):
+    with links.Machines(local.Topology(3, 2, 3)) as net, \
+            place.cluster(3, 2, 3, network=net, protocol=protocol) as cluster:
+        movers, lockers = [links.start_transactions(cluster, net, name) for name in net.names], []
+        watches = [start_watch(cluster, net, name) for name in net.names]
+        for name in net.names:
+            with net.visit(name):
+                lockers.append(links.Loop(cluster, lock_and_count))
+        links.wait_for_calls(movers + lockers, 1)
+        for one, other in itertools.combinations(net.names, 2):
+            cluster.wait_healthy(links.LIMIT_S)
+            net.cut(one, [other], network.BOTH)
+            links.wait_for_calls(movers + lockers, 3)
+            wait_for_watches(watches, movers[0])
+            net.heal(one)
+        links.stop(movers + lockers)
+        with python_module().Client(cluster.manager_addrs) as client:
+            assert int(client.get("turns")) == sum(len(loop.ends) for loop in lockers)
+            for name, loop in zip(net.names, movers):
+                assert {int(value) for value in client.get_many(links.accounts(name))} == {len(loop.ends)}
+        for seen in map(list, watches):
+            assert seen == list(range(seen[0], seen[-1] + 1))
+
+
+@pytest.mark.slow
+@in_own_network
+def test_status_names_the_link_and_orders_go_round_it(place):
+    with links.Machines(local.Topology(3, 2, 3)) as net, \
+            place.cluster(3, 2, 3, network=net, protocol=local.MULTIPAXOS) as cluster:
+        leader = cluster.leader("m")
+        lone = next(name for name in net.names if name != leader[-1])
+        net.cut(lone, [leader[-1]], network.BOTH)
+        execute(net.inside(lone, cluster.command("madkv-admin", "lease", "take", "me"))).succeeded()
+        execute(cluster.command("madkv-admin", "partitions", "1"), timeout=links.LIMIT_S).succeeded()
+        cluster.wait_for("naming the link", lambda status: any(
+            f".{lone} cannot reach {leader}; m." in problem["text"] for problem in status["problems"]), links.LIMIT_S)
+        net.heal(lone)
+        cluster.wait_healthy(links.LIMIT_S)

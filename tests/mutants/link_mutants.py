@@ -1,0 +1,16 @@
+"""Mutants of detours and flow control: see mutants.py."""
+
+DETOUR, FORWARD, FLOW = "client/core/core_detour.c", "smr/api/api_forward.c", "smr/flow.c"
+
+LINK_MUTANTS: list[tuple[str, ...]] = [
+    ("links: no follower forwards", FORWARD, "!is_meant || !knows_leader", "true || !knows_leader", "cut links"),
+    ("links: follower that is cut off bids", "smr/quepaxa/hedging.c", "peer_hears_leader |= hears",
+     "peer_hears_leader = false", "cut links"),
+    ("links: write in the cut is not in doubt", DETOUR, "request->in_doubt |= request_changes(request);", "",
+     "unit-client"),
+    ("links: refusal of a relay is final", DETOUR, "reply->reply.status = WIRE_STATUS_NOT_LEADER;", "", "unit-client"),
+    ("links: answer goes to another process", FORWARD, "!= self->opener", "== 0", "unit-smr"),
+    ("links: caller loses its right", "wire/log/message.c", "code_u8(codec, &client->right);",
+     "wire_code_tag(codec, 0);", "unit-smr"),
+    ("links: small calls wait", FLOW, "queue->bytes > self->window", "false", "unit-smr"),
+]
