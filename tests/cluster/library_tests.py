@@ -22,9 +22,9 @@ def library_environment():
             "PYTHONPATH": os.path.join(local.ROOT, "client")}
 
 
-def python(program, *words, **environment):
+def python(program, *words, limit_s=LIMIT_S, **environment):
     """Runs a program in Python, which has to end well; returns what it printed and what it said on stderr."""
-    done = execute([sys.executable, "-c", textwrap.dedent(program), *words], timeout=LIMIT_S,
+    done = execute([sys.executable, "-c", textwrap.dedent(program), *words], timeout=limit_s,
                    env={**library_environment(), **environment})
     return done.succeeded(), done.stderr
 

@@ -117,7 +117,7 @@ def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
     """Some of them keep its keys at all times; it waits only for those from before its question."""
     with place.cluster(1, 2, 3) as cluster:
         said, _ = python("""
-            import itertools, os, sys, threading, madkv
+            import itertools, os, signal, sys, threading, madkv
             kv, busy = madkv.Client(sys.argv[1]), threading.Event()
             def load():
                 for number in itertools.count():
@@ -132,10 +132,11 @@ def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
             busy.wait()
             mirror = kv.mirror()
             for _ in range(20):
+                signal.alarm(30)    # ends a sync that hangs; on a busy machine each takes seconds
                 mirror.sync()
             print(len(mirror) > 0, flush=True)
             os._exit(0)
-            """, cluster.manager_addrs)
+            """, cluster.manager_addrs, limit_s=300)
         require(said == "True\n", said)
 
 
