@@ -194,7 +194,8 @@ wire_replica detour_receive(struct client_core *core, struct group *group, wire_
         watches_follow(core, group);
     }
     detour_hear(core, group, from);
-    if (!is_forwarded && reply->reply.status != WIRE_STATUS_OK)
+    if (!is_forwarded && reply->reply.status != WIRE_STATUS_OK &&
+        reply->reply.status != WIRE_STATUS_WRONG_GROUP)
         hear_refusal(core, group, reply);
     if (!is_forwarded || leader == WIRE_NO_REPLICA)
         return from;
