@@ -450,7 +450,8 @@ void detour_advance(struct client_core *core, struct group *group);
 bool detour_is_searching(const struct group *group);
 /* The direct connection to that replica works. */
 void detour_hear(struct client_core *core, struct group *group, wire_replica from);
-/* Sees each reply first, and rewrites a forwarded one as the leader's own. Returns whose it counts as. */
+/* Sees each reply first, and rewrites a forwarded one as the leader's own. Returns the leader for a forwarded
+ * reply, and `from` for any other. */
 wire_replica detour_receive(struct client_core *core, struct group *group, wire_replica from, struct wire_message *reply);
 /* The connection to that replica broke. */
 void detour_lose(struct client_core *core, struct group *group, wire_replica replica);

@@ -5,7 +5,7 @@
 
 enum { MACHINES = 3 }; /* that may lose their link */
 
-/* Returns -1 for the only replica of a group: nobody could forward to it. */
+/* Returns -1 for the only replica of a group: it has no follower that could forward. */
 static int machine_of(const struct sim *sim, int end)
 {
     if (end >= SIM_NODES_MAX)
