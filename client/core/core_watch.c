@@ -97,6 +97,8 @@ void watch_aim(struct client_core *core, struct group *group, struct request *re
                                      .progress = watch_progress(part),
                                      .share = watch->topic.is_prefix ? group->share : 0};
     struct wire_writer bytes = {0};
+    if (part->asks_goal)
+        question.progress.place = (struct wire_place){0};
     wire_question_encode(&question, &bytes);
     request->share = question.share;
     buf_unref(&request->payload);
@@ -226,10 +228,16 @@ static bool ask_another(struct client_core *core, struct watch_part *part, wire_
     return false;
 }
 
+/* Beside steady writers, a watcher that is a page behind may never get an answer CURRENT. So it asks
+ * for the present place, as a watch from now on does, and needs to get only that far. */
 static void end_page(struct watch_part *part)
 {
     watch_set_progress(part, &part->news.progress);
-    part->is_current = part->is_current || part->is_page_current;
+    bool has_goal = part->goal.position != 0;
+    part->is_current |=
+        part->is_page_current || (has_goal && !wire_place_less(part->place, part->goal));
+    part->asks_goal =
+        !part->is_current && !has_goal && part->listed && part->news.outcome == WIRE_WATCH_MORE;
     buf_unref(&part->page);
 }
 
@@ -255,7 +263,12 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
         return;
     }
     note_answer(watch, part);
-    if (part->news.outcome != WIRE_WATCH_CUT) {
+    if (part->asks_goal) {
+        drop_question(core, part);
+        part->goal = part->news.progress.place;
+        part->asks_goal = false;
+        part->replica = from;
+    } else if (part->news.outcome != WIRE_WATCH_CUT) {
         drop_question(core, part);
         part->page = buf_ref(payload);
         part->is_page_current = part->news.outcome == WIRE_WATCH_CURRENT;
@@ -368,6 +381,7 @@ void client_core_sync(struct client_core *core, wire_time now, uint64_t id, stru
             part->replica = part->request->to; /* the next question replaces it at that replica */
         drop_question(core, part);
         part->is_current = part->is_page_current = false;
+        part->goal = (struct wire_place){0};
     }
     advance(core, watch);
     core_finish(core);

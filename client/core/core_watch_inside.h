@@ -15,6 +15,8 @@ struct watch_part {
     struct wire_news news;     /* the page's remaining events */
     bool is_page_current;      /* the part is current once the page is taken */
     bool is_current;           /* it has caught up since the watch began, was reset or synced */
+    bool asks_goal;            /* its question only asks for `goal` */
+    struct wire_place goal;    /* it is current from this place on; position 0: that is not known */
     bool has_answered;         /* the partition has answered at least once */
     wire_replica replica;      /* is asked next if all answer reads; WIRE_NO_REPLICA: any */
     unsigned tried;            /* a bit for each replica that was asked since the first CUT */

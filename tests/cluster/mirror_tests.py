@@ -121,9 +121,9 @@ def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
             kv, busy = madkv.Client(sys.argv[1]), threading.Event()
             def load():
                 for number in itertools.count():
-                    check = madkv.Check().put(f"{number % 200}a", "1")
-                    for key in "bcdefgh":   # locks without events, of which Python takes too few a second
-                        check.delete(f"{number % 200}{key}")
+                    check = madkv.Check()
+                    for key in "abcdefgh":
+                        check.put(f"{number % 200}{key}", "1")
                     kv.start_check(check)
                     if number >= 60:
                         kv.wait()

@@ -186,6 +186,26 @@ TEST(test_watch_is_not_synced_by_a_page_that_came_before_the_sync)
     assert_event(CLIENT_EVENT_CURRENT);
 }
 
+TEST(test_watch_that_stays_behind_is_synced_at_the_place_of_its_question)
+{
+    begin_current(false);
+    for (uint64_t at = 10; at < 100; at += 30) {
+        client_core_sync(world->core, world->now, watch, &world->out);
+        world_carry_out(world);
+        asked(0, WIRE_WATCH_SYNC, at);
+        tell(WIRE_WATCH_MORE, at + 10, NULL);
+        asked(0, WIRE_WATCH_SYNC, 0);
+        tell(WIRE_WATCH_CURRENT, at + 25, NULL);
+        asked(0, WIRE_WATCH_SYNC, at + 10);
+        tell(WIRE_WATCH_MORE, at + 20, NULL);
+        asked(0, WIRE_WATCH_SYNC, at + 20);
+        ck_assert_uint_eq(world->done_count, 0);
+        tell(WIRE_WATCH_MORE, at + 30, NULL);
+        assert_event(CLIENT_EVENT_CURRENT);
+        asked(0, WIRE_WATCH_WAIT, at + 30);
+    }
+}
+
 /* A caller that saves its place amid a page must get no event twice, and miss none. */
 TEST(test_watch_resumes_just_behind_the_last_event_that_the_caller_took)
 {
