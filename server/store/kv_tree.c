@@ -6,6 +6,11 @@
 #include "wire/base/buf.h"
 #include "wire/base/hash.h"
 
+enum {
+    INDEXED_FROM = 256,  /* records; a smaller tree stays in the cache */
+    BUCKETS = 64 * 1024, /* about as many as there are changes between two checkpoints */
+};
+
 static int record_compare(const struct kv_record *a, const struct kv_record *b)
 {
     return span_compare(a->key, b->key);
@@ -21,10 +26,30 @@ static struct kv_tree_root *root_of(const struct kv_tree *self)
     return (struct kv_tree_root *)&self->root;
 }
 
+/* Returns the link to the key's record, or the end of its bucket. A client does not know the seed, so it cannot fill one bucket. */
+static struct kv_record **link_to(const struct kv_tree *self, struct span key)
+{
+    struct kv_record **link = &self->buckets[wire_hash_seeded(key, (uintptr_t)self->buckets) % BUCKETS];
+    while (*link != NULL && !span_equal((*link)->key, key))
+        link = &(*link)->chain;
+    return link;
+}
+
+static void add_to_index(struct kv_tree *self, struct kv_record *record)
+{
+    if (self->buckets != NULL) {
+        *link_to(self, record->key) = record;
+    } else if (self->is_brief && self->count == INDEXED_FROM) {
+        self->buckets = wire_calloc(BUCKETS, sizeof *self->buckets);
+        RB_FOREACH(record, kv_tree_root, &self->root)
+            *link_to(self, record->key) = record;
+    }
+}
+
 static struct kv_record *find(const struct kv_tree *self, struct span key)
 {
     struct kv_record probe = {.key = key};
-    return RB_FIND(kv_tree_root, root_of(self), &probe);
+    return self->buckets != NULL ? *link_to(self, key) : RB_FIND(kv_tree_root, root_of(self), &probe);
 }
 
 /* Takes a record into, or out of, what the map says about itself. */
@@ -65,6 +90,7 @@ static struct kv_record *record_new(struct kv_tree *self, struct span key, struc
     struct kv_record *record = self->is_brief ? kv_room_take(&self->room, size) : wire_alloc(size);
     if (key.size > 0)
         memcpy(record->bytes, key.data, key.size);
+    record->chain = NULL;
     record->key = span_of(record->bytes, key.size);
     fill_value(record, value);
     return record;
@@ -74,6 +100,8 @@ static void take_out(struct kv_tree *self, struct kv_record *record)
 {
     count_out(self, record);
     RB_REMOVE(kv_tree_root, &self->root, record);
+    if (self->buckets != NULL)
+        *link_to(self, record->key) = record->chain;
     if (self->is_brief)
         kv_room_leave(record, sizeof *record + record->key.size + record->value.size);
     else
@@ -95,6 +123,7 @@ void kv_tree_clear(struct kv_tree *self)
     uint64_t count = self->is_brief ? self->count : free_all(RB_ROOT(&self->root));
     assert(count == self->count);
     (void)count;
+    free(self->buckets);
     kv_room_clear(&self->room);
     *self = (struct kv_tree){.is_brief = self->is_brief};
 }
@@ -150,6 +179,7 @@ const struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record
     const struct kv_record *twin = RB_INSERT(kv_tree_root, &self->root, record);
     assert(twin == NULL);
     count_in(self, record);
+    add_to_index(self, record);
     return record;
 }
 

@@ -16,6 +16,7 @@
 
 struct kv_record {
     RB_ENTRY(kv_record) link; /* its place in the tree */
+    struct kv_record *chain;  /* the next one in its bucket */
     uint64_t hash;            /* of key and value: this record's share of the map's hash */
     struct span key;          /* points into bytes */
     struct span value;        /* points into bytes, behind the key */
@@ -29,6 +30,7 @@ struct kv_tree {
     struct kv_tree_root root; /* the records by key */
     bool is_brief;            /* it is cleared before long: records are in `room`, and those replaced stay there */
     struct kv_room room;      /* its memory then */
+    struct kv_record **buckets; /* of a brief map with many records: a hash index, which saves most cache misses; or NULL */
     uint64_t count;           /* records */
     uint64_t paged_count;     /* of them, those that cost a checkpoint a page each (smr/base.h) */
     uint64_t paged_bytes;     /* of their values, which a checkpoint copies into pages of their own */

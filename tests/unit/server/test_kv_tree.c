@@ -1,5 +1,6 @@
 #include "server/store/kv_tree.h"
 #include "tests/unit/support/test.h"
+#include "wire/base/random.h"
 
 static void set(struct kv_tree *tree, const char *key, const char *value)
 {
@@ -99,4 +100,24 @@ TEST(test_kv_tree_digest_tells_key_from_value)
     ck_assert_uint_ne(kv_tree_digest(&tree), kv_tree_digest(&other));
     kv_tree_clear(&tree);
     kv_tree_clear(&other);
+}
+
+/* So many keys share buckets of the index. */
+TEST(test_kv_tree_with_an_index_has_what_one_without_has)
+{
+    struct kv_tree brief = {.is_brief = true}, plain = {0};
+    struct wire_random random = {1};
+    for (int i = 0; i < 40000; i++) {
+        const uint64_t number = wire_random_below(&random, 8000), size = wire_random_below(&random, 4);
+        const struct span key = span_of(&number, sizeof number);
+        for (int k = 0; k < 2; k++) {
+            if (size == 0)
+                kv_tree_remove(k == 0 ? &brief : &plain, key);
+            else
+                kv_tree_set(k == 0 ? &brief : &plain, key, span_of(&i, size));
+        }
+    }
+    ck_assert(brief.buckets != NULL && kv_tree_digest(&brief) == kv_tree_digest(&plain));
+    kv_tree_clear(&brief);
+    kv_tree_clear(&plain);
 }
