@@ -196,10 +196,13 @@ static void add_range(struct wire_slots *slots, uint32_t first, uint32_t end)
 void wire_table_slots(const struct wire_table *self, uint32_t partition, struct wire_slots *slots)
 {
     *slots = (struct wire_slots){0};
-    for (uint32_t slot = 0, end; slot < SLOTS; slot = end) {
+    for (uint32_t end = 0; end < SLOTS && partition < WIRE_PARTITION_COUNT_MAX;) {
+        const uint8_t *first = memchr(self->partitions + end, (int)partition, SLOTS - end);
+        if (first == NULL)
+            return;
+        uint32_t slot = (uint32_t)(first - self->partitions);
         end = next_run(self, slot);
-        if (self->partitions[slot] == partition)
-            add_range(slots, slot, end);
+        add_range(slots, slot, end);
     }
 }
 
