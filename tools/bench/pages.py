@@ -57,6 +57,11 @@ def with_p99(run: Results) -> str:
     return f"{rounded(run['tput'])} ({rounded(run['p99_us'] / 1000)})"
 
 
+def longest_ms(cell: Results) -> str:
+    """Returns the longest call of all its runs."""
+    return rounded(max(run["max_us"] for run in cell["runs"]) / 1000)
+
+
 def spread(rows: Results) -> str:
     """Says how far the runs of a cell lay from its median."""
     furthest = [max(abs(run["tput"] / cell["tput"] - 1) for run in cell["runs"])
@@ -73,17 +78,21 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
 def headline(stores: Results) -> str:
     reads, updates, keyed_reads, keyed_updates = (
         rounded(stores[store][point]["tput"]) for store in ("madkv", "madkv-credentials") for point in ("c100", "w100"))
+    run = stores["madkv"]["w100"]
     return (f"With 100 clients on {stores['madkv']['c100']['records']:,} records of 1 KB, three replicas answered "
             f"{reads} linearizable reads or {updates} durable updates a second;\n"
-            f"with credentials {keyed_reads} or {keyed_updates}. Replicas and clients shared one machine and one disk.")
+            f"with credentials {keyed_reads} or {keyed_updates}. In runs of {run['seconds']:.0f} s, 99 % of the "
+            f"updates took at most {rounded(run['p99_us'] / 1000)} ms, and the longest {longest_ms(run)} ms.\n"
+            "Replicas and clients shared one machine and one disk.")
 
 
 def rivals(stores: Results, caption: str) -> str:
     def flushes(run: Results) -> str:
         return rounded(run["disk_flushes"] / run["seconds"]) if "disk_flushes" in run else "not counted"
     points = point_names("acw")
-    return table(["workload, clients", *(name for _, name in points), "flushes/s"],
-                 ([label, *(with_p99(stores[store][key]) for key, _ in points), flushes(stores[store]["w100"])]
+    return table(["workload, clients", *(name for _, name in points), "longest update, ms", "flushes/s"],
+                 ([label, *(with_p99(stores[store][key]) for key, _ in points),
+                   longest_ms(stores[store]["w100"]), flushes(stores[store]["w100"])]
                   for store, label in ROWS.items()), caption)
 
 
@@ -106,7 +115,7 @@ def growth(sizes: Results, caption: str) -> str:
 
 
 def transactions(runs: Results, caption: str) -> str:
-    return table(["the two accounts are in", *next(iter(runs.values()))],
+    return table(["accounts, clients", *next(iter(runs.values()))],
                  ([label, *map(with_p99, row.values())] for label, row in runs.items()), caption)
 
 

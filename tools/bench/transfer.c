@@ -44,7 +44,7 @@ enum client_outcome bench_transfer_outcome(const struct client_done *done)
 {
     enum wire_check_outcome outcome;
     size_t which;
-    if (done->outcome != CLIENT_OK)
+    if (done->outcome != CLIENT_OK || done->found) /* another store says only that */
         return done->outcome;
     bool held = !wire_checked_open(done->value, &outcome, &which).bad && outcome == WIRE_CHECK_HELD;
     return held ? CLIENT_OK : CLIENT_FAILED;

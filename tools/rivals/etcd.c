@@ -4,9 +4,11 @@
  *     message    compressed(1)=0 size(4) protobuf
  *     Put        1: key, 2: value
  *     Range      1: key, 2: end                 answered: 1: header with 3: revision, 2: each record found
- *     Txn        1: compare, 2: operation       answered: 2: it succeeded */
+ *     Txn        1: compare, 2: operation       answered: 2: it succeeded, 3: each operation's answer
+ *                3: operation if it fails */
 #include <assert.h>
 #include <endian.h>
+#include <inttypes.h>
 #include <nghttp2/nghttp2.h>
 
 #include "tools/rivals/rival.h"
@@ -17,9 +19,20 @@ enum {
     PREFIX_BYTES = 5,
     FIELD_BYTES = 2, /* a protobuf type: bytes */
     FIELD_RECORD = 2,
+    RESULT_LESS = 2,
+    TARGET_MOD = 2,
+};
+
+/* One side of a transfer. */
+struct account {
+    struct wire_writer key;
+    int64_t amount, balance;
+    uint64_t revision; /* of that balance; 0: the key is absent */
 };
 
 struct etcd {
+    enum { NO_TRANSFER, TRANSFER_READS, TRANSFER_COMMITS } transfer;
+    struct account accounts[2];
     nghttp2_session *session; /* the connection */
     struct wire_writer ask;   /* the request's message */
     size_t asked;             /* bytes of it that were sent */
@@ -131,7 +144,16 @@ static uint64_t find_field(struct span *message, unsigned wanted)
     return 0;
 }
 
-/* --- transactions (tools/bench/ranges.h) ------------------------------------------------------ */
+/* Returns the bytes of that field, and leaves *message behind them. */
+static struct span take_field(struct span *message, unsigned wanted)
+{
+    uint64_t size = find_field(message, wanted);
+    struct span bytes = span_of(message->data, size <= message->size ? size : 0);
+    *message = span_of(bytes.data + bytes.size, message->size - bytes.size);
+    return bytes;
+}
+
+/* --- transactions (tools/bench/ranges.h, transfer.h) ------------------------------------------ */
 
 static void say_range(struct etcd *self, struct wire_bounds bounds)
 {
@@ -144,24 +166,76 @@ static void say_range(struct etcd *self, struct wire_bounds bounds)
     say_message(&self->compare, 64, &end);
 }
 
+static void say_put(struct etcd *self, struct span key, struct span value)
+{
+    struct wire_writer put = {0}, operation = {0};
+    say_field(&put, 1, key);
+    say_field(&put, 2, value);
+    say_message(&operation, 2, &put);
+    say_message(&self->ask, 2, &operation);
+}
+
 /* Puts the key if no key of the range is newer than the read. That does not notice a delete. */
 static void say_commit(struct etcd *self, const struct wire_effect *effect)
 {
-    enum { RESULT_LESS = 2, TARGET_MOD = 2 };
-    struct wire_writer put = {0}, operation = {0};
     say_number(&self->compare, 1, RESULT_LESS);
     say_number(&self->compare, 2, TARGET_MOD);
     say_number(&self->compare, 6, self->revision + 1);
     say_message(&self->ask, 1, &self->compare);
-    say_field(&put, 1, effect->key);
-    say_field(&put, 2, effect->value);
-    say_message(&operation, 2, &put);
-    say_message(&self->ask, 2, &operation);
+    say_put(self, effect->key, effect->value);
+}
+
+/* etcd cannot add. So a transfer reads both balances, and writes them if they are unchanged. A commit
+ * that fails reads them again, which saves the next attempt a round trip. */
+static void say_transfer(struct etcd *self)
+{
+    for (const struct account *at = self->accounts; at < self->accounts + 2; at++) {
+        struct wire_writer message = {0}, operation = {0};
+        say_field(&message, 1, wire_writer_span(&at->key));
+        say_message(&operation, 1, &message);
+        say_message(&self->ask, self->transfer == TRANSFER_READS ? 2 : 3, &operation);
+        if (self->transfer == TRANSFER_READS)
+            continue;
+        say_number(&message, 2, TARGET_MOD);
+        say_field(&message, 3, wire_writer_span(&at->key));
+        say_number(&message, 6, at->revision);
+        say_message(&self->ask, 1, &message);
+        wire_write_format(&message, "%" PRId64, at->balance + at->amount);
+        say_put(self, wire_writer_span(&at->key), wire_writer_span(&message));
+        wire_writer_free(&message);
+    }
+}
+
+static void begin_transfer(struct etcd *self, const struct wire_check *check)
+{
+    for (int i = 0; i < 2; i++) {
+        wire_writer_clear(&self->accounts[i].key);
+        wire_write_raw(&self->accounts[i].key, check->effects[i].key);
+        self->accounts[i].amount = check->effects[i].amount;
+    }
+    self->transfer = TRANSFER_READS;
+    say_transfer(self);
+}
+
+static void take_balances(struct etcd *self, struct span answers)
+{
+    for (struct account *at = self->accounts; at < self->accounts + 2; at++) {
+        struct span answer = take_field(&answers, 3), range = take_field(&answer, 1);
+        struct span record = take_field(&range, FIELD_RECORD);
+        at->revision = find_field(&record, 3);
+        if (!wire_number_parse(take_field(&record, 5), &at->balance))
+            at->balance = 0;
+    }
+    self->transfer = TRANSFER_COMMITS;
 }
 
 static void say_call(struct etcd *self, const struct client_call *call)
 {
     struct wire_check check;
+    if (self->transfer == TRANSFER_COMMITS) {
+        say_transfer(self);
+        return;
+    }
     if (!wire_kv_is_check(call->op)) {
         say_field(&self->ask, 1, call->key);
         if (call->op != WIRE_KV_GET)
@@ -171,6 +245,8 @@ static void say_call(struct etcd *self, const struct client_call *call)
     wire_check_decode(call->value, &check);
     if (call->op == WIRE_KV_LOOK)
         say_range(self, wire_range_of(check.effects[0].value).bounds);
+    else if (check.effects[0].kind == WIRE_EFFECT_ADD)
+        begin_transfer(self, &check);
     else
         say_commit(self, &check.effects[0]);
 }
@@ -260,7 +336,15 @@ static enum rival_event etcd_hear(void *state, struct span *in, struct wire_writ
     struct span head = message;
     find_field(&head, 1);
     self->revision = find_field(&head, 3);
-    return !self->puts && find_field(&message, FIELD_RECORD) == 0 ? RIVAL_MISSING : RIVAL_FOUND;
+    struct span rest = message;
+    bool is_found = self->puts || find_field(&rest, FIELD_RECORD) != 0;
+    if (self->transfer == TRANSFER_READS || (self->transfer == TRANSFER_COMMITS && !is_found)) {
+        take_balances(self, message);
+        etcd_ask(self, &(struct client_call){.op = WIRE_KV_CHECK}, out);
+        return RIVAL_NOTHING;
+    }
+    self->transfer = NO_TRANSFER;
+    return is_found ? RIVAL_FOUND : RIVAL_MISSING;
 }
 
 static void etcd_end(void *state)
@@ -270,6 +354,8 @@ static void etcd_end(void *state)
     wire_writer_free(&self->ask);
     wire_writer_free(&self->reply);
     wire_writer_free(&self->compare);
+    wire_writer_free(&self->accounts[0].key);
+    wire_writer_free(&self->accounts[1].key);
 }
 
 const struct rival_protocol rival_etcd = {.name = "etcd",

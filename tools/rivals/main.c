@@ -20,7 +20,7 @@ static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nat
 static struct arguments {
     const char *protocol, *host, *workload, *seconds;
     uint64_t port, clients, records;
-    bool load, ranges;
+    bool load, ranges, transfers;
 } given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -54,6 +54,7 @@ static const struct wire_flag FLAGS[] = {
      .max = UINT32_MAX},
     {.name = "seconds", .argument = "S", .help = "end after so long", .text = &given.seconds},
     {.name = "ranges", .help = "etcd: " BENCH_RANGES_HELP, .on = &given.ranges},
+    {.name = "transfers", .help = "etcd: an UPDATE moves 1 between two of --records accounts", .on = &given.transfers},
     {.name = "load", .help = "only write the records, which are not there yet", .on = &given.load},
 };
 
@@ -77,8 +78,10 @@ static struct rival_target parse_target(void)
     }
     if (target.protocol == NULL)
         wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd, nats, redis or zookeeper");
-    if (given.ranges && target.protocol != &rival_etcd)
-        wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd with --ranges");
+    if ((given.ranges || given.transfers) && target.protocol != &rival_etcd)
+        wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd with --ranges or --transfers");
+    if (given.transfers && given.records < 2)
+        wire_flags_fail(&PROGRAM, "records", given.records == 0 ? "0" : "1", "at least 2 accounts for --transfers");
     address->sin_family = AF_INET;
     address->sin_port = htons((uint16_t)given.port);
     if (inet_pton(AF_INET, given.host, &address->sin_addr) != 1)
@@ -117,7 +120,8 @@ int main(int argc, char **argv)
                               .depth = 1,
                               .seed = 1,
                               .value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : ycsb_workload_record_bytes(&workload),
-.ranges = given.ranges,
+                              .ranges = given.ranges,
+                              .transfers = given.transfers,
                               .load = given.load,
                               .ops = given.load ? workload.record_count : 0,
                               .duration = given.load ? 0 : duration};
