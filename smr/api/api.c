@@ -159,6 +159,7 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
         break;
     case WIRE_MESSAGE_PING:
         smr_steps_answer(&self->steps, &self->self, m, out);
+        self->notices.are_wanted = true;
         break;
     case WIRE_MESSAGE_PRESSURE:
         self->pressed_until = m->pressure.on ? now + WIRE_PRESSURE_MS * WIRE_MS : now;

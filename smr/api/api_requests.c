@@ -226,6 +226,9 @@ void api_take_request(struct api *self, wire_time now, const struct wire_message
 {
     assert(m->type == WIRE_MESSAGE_REQUEST && m->client.size > 0);
     struct api_request request = request_of(self, m);
+    if (request.traits.right != WIRE_RIGHT_NODE ||
+        m->request.kind != WIRE_CALL_READ) /* idle nodes poll, too */
+        smr_lag_notify(&self->notices, now, SMR_LAG_CALLS, &self->self, out);
     if (self->conducts > 0)
         request.reach = api_reach(self, m);
     enum wire_status status = judge(self, now, &request);
@@ -294,8 +297,10 @@ static void receive_request(struct api *self, wire_time now, const struct wire_m
         return;
     }
     self->counters.requests++;
-    if (api_take_watch(self, m, out))
+    if (api_take_watch(self, m, out)) {
+        smr_lag_notify(&self->notices, now, SMR_LAG_CALLS, &self->self, out);
         return;
+    }
     if (!asks)
         smr_lone_hear(&self->lone, now, &m->client, self->open_count);
     bool waits = (self->vacant || asks) && is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) &&

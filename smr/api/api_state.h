@@ -6,6 +6,7 @@
 #include "smr/events.h"
 #include "smr/api/lone.h"
 #include "smr/api/quest.h"
+#include "smr/lag/reason.h"
 #include "smr/lag/steps.h"
 #include "wire/log/batch.h"
 #include "wire/base/figures.h"
@@ -225,6 +226,7 @@ struct api {
     struct smr_lone lone;           /* whether one client alone is at work */
     struct smr_events events;       /* what happened lately */
     struct smr_steps steps;         /* of this thread */
+    struct smr_lag_notices notices; /* keep the own proposer measuring */
     struct smr_counters counters;
 };
 

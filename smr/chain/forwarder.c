@@ -261,7 +261,7 @@ static void receive(struct forwarder *self, wire_time now, const struct wire_mes
     }
     if (!smr_peers_admit(&self->peers, &m->sender, &self->counters))
         return;
-    if (m->type == WIRE_MESSAGE_PONG)
+    if (m->type == WIRE_MESSAGE_PONG || m->type == WIRE_MESSAGE_MEASURE)
         smr_lag_receive(&self->lag, now, m);
     else if (m->sender.role == WIRE_ROLE_ACCEPTOR)
         receive_from_keeper(self, now, m, out);

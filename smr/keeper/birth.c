@@ -191,7 +191,8 @@ static void answer_birth(struct keeper *self, const struct wire_message *m, enum
     n->birth_known.votes = self->votes;
     n->birth_known.promised = self->hard.promised;
     n->birth_known.highest = self->highest;
-    memcpy(n->birth_known.births.of, self->hard.births, sizeof self->hard.births);
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        wire_births_set(&n->birth_known.births, i, self->hard.births[i]);
 }
 
 void birth_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out)
@@ -418,7 +419,7 @@ static void take_over_births(struct keeper *self, const struct wire_births *birt
                              struct smr_out *out)
 {
     for (wire_replica i = 0; i < self->peers.replica_count; i++) {
-        struct wire_birth named = births->of[i];
+        struct wire_birth named = wire_births_get(births, i);
         struct wire_birth *known = &self->hard.births[i];
         if (i == self->self.replica || named.generation < known->generation ||
             birth_equal(named, *known))

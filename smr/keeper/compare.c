@@ -25,12 +25,17 @@
 
 #define NEWEST (UINT64_MAX / 2) /* the highest slot that a message can hold */
 
+enum {
+    IDLE_TURNS = 8
+}; /* a digest that a peer has confirmed is compared once in so many repeats */
+
 /* --- asking and answering --------------------------------------------------------------------- */
 
 static void keep_digest(struct comparison *self, const struct wire_digest_body *digest)
 {
     if (digest->slot <= self->digests[self->newest].of.slot)
         return;
+    self->repeats = 0;
     self->newest = (self->newest + 1) % KEEPER_DIGESTS;
     self->digests[self->newest] = (struct own_digest){.of = *digest};
 }
@@ -119,8 +124,17 @@ static unsigned settled_disputes(const struct keeper *self)
     return agreeing >= smr_quorum(self->electorate.voters) ? gone : 0;
 }
 
+/* A verdict ends with the peer's process, so a peer that has started again is asked again. */
+static bool has_confirmed(const struct keeper *self, wire_replica peer, wire_slot slot)
+{
+    const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
+    return self->votes && self->marks.opponents == 0 && verdict->is_witness &&
+           verdict->same == slot && verdict->different == 0;
+}
+
 void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
+    self->comparison.repeats++;
     keep_digest(&self->comparison, &m->digest);
     self->marks.is_copy &= !is_confirmed(self);
     self->marks.has_gone_back &= self->now < self->doubt.gone_back_until;
@@ -130,6 +144,8 @@ void compare_receive_digest(struct keeper *self, const struct wire_message *m, s
         return;
     wire_slot slot = self->marks.doubt == WIRE_DOUBT_DIVERGED ? NEWEST : m->digest.slot;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
+        if (self->comparison.repeats % IDLE_TURNS != 0 && has_confirmed(self, peer, slot))
+            continue;
         if (programs_can_compare(self, peer))
             compare_ask(self, peer, slot, out);
         else if (peer != self->self.replica)
@@ -144,6 +160,8 @@ void compare_receive_question(struct keeper *self, const struct wire_message *m,
     if (m->sender.role != WIRE_ROLE_LEARNER)
         return;
     doubt_ask_back(self, m, out);
+    if (m->compare.start == 0) /* a new process, though an old copy of a disk repeats its start */
+        self->comparison.repeats = IDLE_TURNS - 1;
     const struct own_digest *found =
         keep_is_overruled(self) ? NULL : find_digest(&self->comparison, m->compare.slot);
     const struct wire_digest_body own = found == NULL ? (struct wire_digest_body){0} : found->of;

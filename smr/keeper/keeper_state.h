@@ -5,6 +5,7 @@
 
 #include "smr/events.h"
 #include "smr/keeper/keeper.h"
+#include "smr/lag/reason.h"
 #include "smr/lag/steps.h"
 #include "smr/lag/waits.h"
 #include "smr/peers.h"
@@ -72,6 +73,7 @@ struct comparison {
     struct own_digest from_log;                /* of a slot of which only a peer took a digest */
     wire_slot disputed; /* the newest slot after which a peer had other data */
     wire_slot copied; /* of a copy: digests after this slot are of the copied state */
+    unsigned repeats; /* of the newest digest, by the applier */
 };
 
 /* What shows that a disk went back in time (history.c). */
@@ -99,6 +101,7 @@ struct keep_order {
 /* What pings.c keeps. */
 struct pings {
     struct smr_steps steps;    /* of this thread */
+    struct smr_lag_notices notices; /* keep the own proposer measuring */
     uint64_t checkpoint_time;  /* as the applier said last */
     size_t put_bytes;          /* of the slots that the next commit holds */
     struct smr_mean commits;   /* how long they took since the own proposer's last PING */

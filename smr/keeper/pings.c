@@ -25,6 +25,7 @@ static void answer_own(struct keeper *self, const struct wire_message *m, struct
     n->pong.commit = (uint64_t)smr_mean_value(&pings->commits);
     pings->commits = (struct smr_mean){0};
     pings->own = m->ping;
+    pings->notices.are_wanted = true;
     if (self->self.replica >= self->replica_count)
         return;
     for (wire_replica peer = 0; peer < self->replica_count; peer++)
@@ -45,6 +46,7 @@ static void answer_peer(struct keeper *self, const struct wire_message *m, struc
                                       .network = own->network,
                                       .is_slow = own->is_slow,
                                       .has_paused = own->has_paused};
+    smr_lag_notify(&self->pings.notices, self->now, m->ping.threads, &self->self, out);
 }
 
 void pings_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out)

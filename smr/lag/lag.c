@@ -9,6 +9,9 @@
 #define FRESH (1500 * WIRE_MS)   /* a peer's answer to an older PING says nothing about it now */
 #define SLOW_PEER_WAITS (250 * WIRE_MS) /* a peer held to be slow counts with this wait at least */
 #define CHECKPOINT_QUICK WIRE_SECOND    /* only a longer checkpoint counts against a replica */
+#define REASON_LIFE (3 * SMR_LAG_NOTICE_GAP)
+#define DOUBT_TIME (SMR_WAITS_SLICES * SMR_WAITS_SLICE)
+#define STUCK (2 * WIRE_SECOND) /* such a wait ends the rest */
 #define HOLD_MIN (2 * WIRE_SECOND)
 #define FORGIVEN_AFTER (600 * WIRE_SECOND) /* a relapse after so long counts as a first time */
 
@@ -20,6 +23,7 @@ enum {
     HOLD_GROWTH = 4, /* each relapse multiplies the hold time by this */
     SPARSE_TICKS = 2,       /* ticks in one timing.ping ... */
     CLOSE_TICKS = 12,       /* ... or so many, while the group looks closely */
+    REST_PINGS = 8,         /* a resting replica has one round in so many timing.ping */
     CLOSE_SLICES = 4,       /* it does so after a pause; rarer pauses are never evidence */
     LINK_BYTES_PER_US = 10, /* a healthy link carries at least so many */
 };
@@ -81,6 +85,41 @@ wire_replica smr_lag_fastest(const struct smr_lag *self, wire_time now, unsigned
     return found;
 }
 
+/* --- resting ---------------------------------------------------------------------------------- */
+
+bool smr_lag_rests(const struct smr_lag *self, wire_time now)
+{
+    return self->timing.ping != 0 && now >= self->group_until[SMR_LAG_CALLS] &&
+           now >= self->group_until[SMR_LAG_DOUBT];
+}
+
+static enum smr_lag_reason own_reason(const struct smr_lag *self, wire_time now)
+{
+    enum smr_lag_reason reason = SMR_LAG_CALLS;
+    while (reason < SMR_LAG_NONE && now >= self->own_until[reason])
+        reason++;
+    return reason;
+}
+
+static void add_reason(struct smr_lag *self, wire_time now, enum smr_lag_reason reason, bool is_own)
+{
+    wire_time until = now + (is_own && reason == SMR_LAG_DOUBT ? DOUBT_TIME : REASON_LIFE);
+    if (smr_lag_rests(self, now))
+        self->tick_at = self->round_at = wire_time_min(self->tick_at, now);
+    self->group_until[reason] = wire_time_max(self->group_until[reason], until);
+    if (is_own)
+        self->own_until[reason] = until;
+}
+
+/* Clients cannot show that they call an API which is stuck. */
+static void doubt(struct smr_lag *self, wire_time now)
+{
+    wire_time wait = wire_time_max(smr_waits_longest(&self->threads, now, 1),
+                                   smr_waits_longest(&self->disk, now, 1));
+    if (wait >= STUCK || self->is_slow || self->is_far)
+        add_reason(self, now, SMR_LAG_DOUBT, true);
+}
+
 /* --- answers ---------------------------------------------------------------------------------- */
 
 static wire_time wait_of(uint64_t said)
@@ -121,11 +160,13 @@ static void receive_from_peer(struct smr_lag *self, wire_time now, const struct 
 
 void smr_lag_receive(struct smr_lag *self, wire_time now, const struct wire_message *m)
 {
-    assert(m->type == WIRE_MESSAGE_PONG && m->sender.replica < WIRE_REPLICA_COUNT_MAX);
-    if (m->sender.replica == self->self->replica)
-        receive_from_sibling(self, now, m);
-    else
-        receive_from_peer(self, now, m);
+    bool is_own = m->sender.replica == self->self->replica;
+    assert(m->sender.replica < WIRE_REPLICA_COUNT_MAX);
+    if (m->type == WIRE_MESSAGE_PONG)
+        (is_own ? receive_from_sibling : receive_from_peer)(self, now, m);
+    else if (is_own && m->measure.reason < SMR_LAG_NONE)
+        add_reason(self, now, (enum smr_lag_reason)m->measure.reason,
+                   m->sender.role == WIRE_ROLE_API);
 }
 
 /* --- measuring -------------------------------------------------------------------------------- */
@@ -267,6 +308,7 @@ static void ping(struct smr_lag *self, wire_time now, enum wire_role role, wire_
     struct wire_message *m =
         smr_out_send(out, SMR_SEND, self->self, WIRE_MESSAGE_PING, role, replica);
     m->ping.at = (uint64_t)now;
+    m->ping.threads = own_reason(self, now);
     if (role != WIRE_ROLE_ACCEPTOR || replica != self->self->replica)
         return;
     m->ping.threads = (uint64_t)self->peaks[SMR_LAG_THREADS];
@@ -305,7 +347,7 @@ static bool looks_closely(const struct smr_lag *self, wire_time now)
     bool any = self->has_paused;
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
         any = any || ((fresh >> i & 1) != 0 && self->peers[i].paused_since != 0);
-    return any;
+    return any && now < self->group_until[SMR_LAG_CALLS];
 }
 
 /* Returns true if this replica has committed nothing lately, and sees no sign of slowness. */
@@ -336,9 +378,9 @@ static wire_time draw_around(struct smr_lag *self, wire_time mean)
 
 /* Sparse rounds are the only samples of the siblings. If their gaps varied by less than their mean,
  * pauses in a similar rhythm could fall between them for seconds. */
-static wire_time draw_round_gap(struct smr_lag *self)
+static wire_time draw_round_gap(struct smr_lag *self, bool rests)
 {
-    wire_time mean = self->timing.ping;
+    wire_time mean = self->timing.ping * (rests ? REST_PINGS : 1);
     return mean / 2 + (wire_time)wire_random_below(&self->random, (uint64_t)mean);
 }
 
@@ -351,18 +393,21 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
     /* No work makes this thread wait long, whereas an overloaded applier or disk may now and then. */
     smr_waits_add_across(&self->threads, now, stood_still);
     note_silences(self, now, stood_still);
+    doubt(self, now);
+    bool rests = smr_lag_rests(self, now);
     if (is_round) {
         measure(self, now, voters);
         judge(self, now, voters, out);
-        self->round_at = now + draw_round_gap(self);
+        self->round_at = now + draw_round_gap(self, rests);
         self->allowance = self->timing.far + (wire_time)sending_bytes / LINK_BYTES_PER_US;
-        ping_peers(self, now, voters, out);
+        if (!rests)
+            ping_peers(self, now, voters, out);
     }
     bool is_close = looks_closely(self, now);
     if (is_round || is_close)
         ping_siblings(self, now, is_round, out);
     wire_time gap = draw_around(self, self->timing.ping / (is_close ? CLOSE_TICKS : SPARSE_TICKS));
-    self->tick_at = wire_time_min(now + gap, self->round_at);
+    self->tick_at = rests ? self->round_at : wire_time_min(now + gap, self->round_at);
     return self->is_slow != was_slow;
 }
 

@@ -21,12 +21,17 @@
  * peer that is held to be slow counts as faster only than a replica that is stuck. So the hold times
  * also limit how often a group changes its leader.
  *
+ * Measuring would be most of what an idle group costs, and on a crowded machine it would cause the
+ * pauses that it looks for. So a group without calls *rests*: each replica only asks its siblings
+ * now and then. While one is stuck or slow, the group measures, but not closely.
+ *
  * The owner acts on the judgement, with means that are safe at any moment: smr/proposer/slow.c,
  * smr/chain/forwarder_epoch.c. A wrong judgement costs only speed. */
 #ifndef MADKV_SMR_LAG_LAG_H
 #define MADKV_SMR_LAG_LAG_H
 
 #include "smr/config.h"
+#include "smr/lag/reason.h"
 #include "smr/lag/steps.h"
 #include "smr/lag/waits.h"
 #include "wire/base/random.h"
@@ -65,6 +70,9 @@ struct smr_lag {
     bool all_know_ping;                    /* no older program speaks the group's protocol */
     wire_time allowance;                   /* part of a round trip that is not the link's fault */
 
+    wire_time own_until[SMR_LAG_NONE];   /* by reason: this replica has it until then ... */
+    wire_time group_until[SMR_LAG_NONE]; /* ... and this one or a peer */
+
     struct smr_waits threads, disk, checkpoints;       /* the waits of this replica */
     struct smr_lag_peer peers[WIRE_REPLICA_COUNT_MAX]; /* indexed by replica */
     wire_time lags[SMR_LAG_PARTS];                     /* own waits that are evidence against it */
@@ -84,7 +92,7 @@ struct smr_lag {
 void smr_lag_init(struct smr_lag *lag, const struct smr_config *config,
                   const struct wire_sender *self);
 
-/* Takes a PONG of a sibling, or of a peer that the owner has admitted. */
+/* Takes a PONG or MEASURE of a sibling, or of a peer that the owner has admitted. */
 void smr_lag_receive(struct smr_lag *self, wire_time now, const struct wire_message *m);
 
 /* Call it from tick_at on. voters: of the group. sending_bytes: of slots on their way to peers.
@@ -97,6 +105,9 @@ static inline bool smr_lag_gives_way(const struct smr_lag *self)
 {
     return self->reacts && self->is_slow;
 }
+
+/* Returns true if no client has called the group lately, and no replica may be slow. */
+bool smr_lag_rests(const struct smr_lag *self, wire_time now);
 
 /* Return a bit for each peer that has answered lately: that is not slow; that is to be avoided. */
 unsigned smr_lag_well_bits(const struct smr_lag *self, wire_time now);

@@ -41,8 +41,12 @@ static void code_ballot(struct wire_codec codec, struct wire_ballot *ballot)
 
 static void code_births(struct wire_codec codec, struct wire_births *births)
 {
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        wire_code_birth(codec, &births->of[i]);
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+        struct wire_birth birth = codec.reads ? (struct wire_birth){0} : wire_births_get(births, i);
+        wire_code_birth(codec, &birth);
+        if (codec.reads)
+            wire_births_set(births, i, birth);
+    }
 }
 
 static void code_generations(struct wire_codec codec, struct wire_generations *births)
@@ -116,7 +120,7 @@ static void add(struct text *text, const char *format, ...)
 static void print_all_births(struct text *text, const struct wire_births *births)
 {
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->of[i].generation);
+        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->generations[i]);
 }
 
 static void print_all_generations(struct text *text, const struct wire_generations *births)

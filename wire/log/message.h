@@ -72,8 +72,20 @@ static inline bool wire_sender_same_group(const struct wire_sender *a, const str
 
 /* The newest disk of each replica of a group, as far as one of them knows. */
 struct wire_births {
-    struct wire_birth of[WIRE_REPLICA_COUNT_MAX]; /* by replica; generation 0: none known */
+    uint64_t nonces[WIRE_REPLICA_COUNT_MAX];      /* by replica; two arrays, since padding would enlarge every message */
+    uint32_t generations[WIRE_REPLICA_COUNT_MAX]; /* 0: none known */
 };
+
+static inline struct wire_birth wire_births_get(const struct wire_births *self, int replica)
+{
+    return (struct wire_birth){self->generations[replica], self->nonces[replica]};
+}
+
+static inline void wire_births_set(struct wire_births *self, int replica, struct wire_birth birth)
+{
+    self->generations[replica] = birth.generation;
+    self->nonces[replica] = birth.nonce;
+}
 
 /* The same in short, for votes: no two disks of one generation ever vote (smr/keeper/birth.c). */
 struct wire_generations {
@@ -466,13 +478,15 @@ struct wire_client {
  * of it stood still lately. */
 #define WIRE_LAG_FIELDS(F) F(u64, threads) F(u64, disk) F(u64, network) F(flag, is_slow) F(flag, has_paused)
 /* "Answer at once." From a proposer to its siblings and to its peers' acceptors. at: the sender's clock. Only the own
- * acceptor is told the rest. */
+ * acceptor is told the rest. To a peer, threads: the sender's enum smr_lag_reason. */
 #define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
 /* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
  * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From the own
  * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From a peer: what its proposer said
  * last; and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
+/* To the own proposer: the group is not idle. reason: enum smr_lag_reason. */
+#define WIRE_MEASURE_FIELDS(F) F(u8, reason)
 
 /* --- cut and full links: keepers carry these to `peer` (smr/keeper/relay.c) ---------------------------- */
 /* A client's REQUEST from a follower's API to the leader's, and the REPLY on its way back. */
@@ -582,7 +596,8 @@ struct wire_client {
     M(ROOM, room, false)                                                                           \
     M(FORWARD, forward, true)                                                                      \
     M(FORWARDED, forwarded, true)                                                                  \
-    M(ALIVE, alive, false)
+    M(ALIVE, alive, false)                                                                         \
+    M(MEASURE, measure, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -613,6 +628,7 @@ struct wire_message {
     };
     struct buf *payload; /* the second frame, or NULL; owned with the message */
 };
+static_assert(sizeof(struct wire_message) <= 360, "each call copies several messages: put large fields into a payload");
 
 /* Why an acceptor would or would not promise (ASKED). */
 enum wire_verdict {

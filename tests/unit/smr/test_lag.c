@@ -18,6 +18,7 @@ enum { REPLICAS = 3, ANSWERS_MAX = 64 };
 static struct {
     wire_time commit;     /* how long a commit of this replica takes */
     wire_time checkpoint; /* how long one takes while writes wait for it; 0: none wait */
+    bool lacks_calls;     /* no client calls the replica */
     bool is_stuck;        /* the own acceptor answers nothing */
     wire_time trip;       /* the round trip to each peer */
     struct wire_pong_body peers[REPLICAS]; /* what each says of itself */
@@ -34,6 +35,7 @@ static struct {
     wire_time pinged_api;            /* when it has sent its API a PING */
     unsigned heartbeats;             /* how many it has sent to replica 1 */
     unsigned peer_pings;             /* how many it has sent to replica 1 */
+    uint64_t reason;                 /* in the last of them */
 } sent;
 
 static struct wire_message pong_to(const struct smr_effect *ping)
@@ -76,6 +78,7 @@ static struct wire_message answer_to(const struct smr_effect *effect)
         if (effect->to == WIRE_ROLE_API)
             sent.pinged_api = stand->now;
         sent.peer_pings += to == 1;
+        sent.reason = to == 1 ? m->ping.threads : sent.reason;
         return pong_to(effect);
     case WIRE_MESSAGE_HEARTBEAT:
         sent.heartbeats += to == 1;
@@ -116,6 +119,8 @@ static void live(wire_time time)
     for (wire_time end = stand->now + time; stand->now < end;) {
         struct wire_message answers[ANSWERS_MAX];
         size_t count = 0;
+        if (!world.lacks_calls)
+            stand_feed(stand, FROM(API, 0, MEASURE, .measure.reason = SMR_LAG_CALLS));
         stand_pass(stand, STEP);
         for (size_t i = stand->seen; i < stand->out.count; i++) {
             ck_assert_uint_lt(count, ANSWERS_MAX);
@@ -151,7 +156,7 @@ static struct smr_config config_of(enum smr_reads reads)
     config.reads = reads;
     config.timing.ping = smr_timing_default().ping;
     world.commit = QUICK;
-    world.is_stuck = false;
+    world.is_stuck = world.lacks_calls = false;
     world.checkpoint = world.trip = world.silent = 0;
     for (size_t i = 0; i < REPLICAS; i++)
         world.peers[i] = (struct wire_pong_body){.disk = QUICK};
@@ -303,6 +308,36 @@ TEST(test_idle_replica_pings_its_peers_seldom_and_still_finds_its_network_slow)
     ck_assert(sent.peer_pings >= 10 && sent.peer_pings <= 16);
     world.trip = SLOW;
     ck_assert_int_lt(live_until_slow_is(true), 4 * WIRE_SECOND);
+}
+
+static void rest(void)
+{
+    world.lacks_calls = true;
+    live(EVIDENCE);
+    sent.peer_pings = 0;
+    live(EVIDENCE);
+    ck_assert_uint_eq(sent.peer_pings, 0);
+}
+
+TEST_LOOP(test_replica_rests_until_a_client_or_a_peer_gives_it_a_reason, 0, 2)
+{
+    rest();
+    stand_feed(stand, _i == 0 ? FROM(API, 0, MEASURE, .measure.reason = SMR_LAG_CALLS)
+                              : FROM(ACCEPTOR, 0, MEASURE, .measure.reason = SMR_LAG_DOUBT));
+    live(STEP);
+    ck_assert_uint_eq(sent.peer_pings, 1);
+    ck_assert_uint_eq(sent.reason, _i == 0 ? SMR_LAG_CALLS
+                                           : SMR_LAG_NONE); /* or two would keep each other awake */
+    rest();
+}
+
+TEST(test_resting_replica_finds_its_disk_stuck)
+{
+    rest();
+    world.is_stuck = true;
+    ck_assert_int_lt(live_until_slow_is(true), 9 * WIRE_SECOND);
+    live(3 * EVIDENCE);
+    ck_assert(is_slow());
 }
 
 /* With more even gaps, a sibling that pauses in a similar rhythm is always asked between pauses. */
@@ -519,6 +554,17 @@ TEST_LOOP(test_idle_leader_halves_its_heartbeats_until_a_call_comes_or_a_peer_is
         world.silent = 1U << 2;
     live(WIRE_SECOND / 2);
     ck_assert_uint_eq(count_heartbeats_of_a_second(), 10);
+}
+
+TEST(test_resting_leader_sends_a_third_of_its_heartbeats)
+{
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.timing.lease = smr_timing_default().lease;
+    lead(&config);
+    rest();
+    sent.heartbeats = 0;
+    live(3 * WIRE_SECOND);
+    ck_assert_uint_eq(sent.heartbeats, 10);
 }
 
 TEST_LOOP(test_idle_leader_keeps_its_heartbeats_if_its_lease_or_a_timeout_needs_them, 0, 2)

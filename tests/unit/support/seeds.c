@@ -53,7 +53,7 @@ static struct wire_births random_births(struct wire_random *random)
 {
     struct wire_births births;
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        births.of[i] = random_birth(random);
+        wire_births_set(&births, i, random_birth(random));
     return births;
 }
 

@@ -454,7 +454,7 @@ TEST(test_reborn_drops_an_answer_of_a_disk_that_is_gone)
     feed(known(1));
     feed(known(3));
     struct wire_message m = known(2);
-    m.birth_known.births.of[1] = (struct wire_birth){.generation = 2, .nonce = 77};
+    wire_births_set(&m.birth_known.births, 1, (struct wire_birth){.generation = 2, .nonce = 77});
     stand_forget(stand);
     feed(m);
     ck_assert_uint_eq(stand_put_state(stand)->births[1].nonce, 77); /* taken over for its own votes */
@@ -469,7 +469,7 @@ TEST(test_reborn_names_the_births_it_was_told_of_with_its_votes)
 {
     stand_outwait_leases(stand);
     struct wire_message m = known(1);
-    m.birth_known.births.of[4] = (struct wire_birth){.generation = 3, .nonce = 77};
+    wire_births_set(&m.birth_known.births, 4, (struct wire_birth){.generation = 3, .nonce = 77});
     feed(m);
     feed(known(2));
     feed(known(3));
