@@ -488,6 +488,9 @@ enum madkv_outcome madkv_start_scan_reverse(struct madkv *kv, const struct madkv
  * timeout_ms; 0: only sends what was begun and looks, -1: for ever. MADKV_LATE, MADKV_IDLE or
  * MADKV_HUNG_UP: *result is untouched. */
 enum madkv_outcome madkv_wait(struct madkv *kv, int64_t timeout_ms, struct madkv_result *result);
+/* With false, the calls that begin from now on keep no order with others. Small writes to one partition share commits
+ * either way, but ordered reads and transactions over partitions wait for all earlier calls on their key. */
+void madkv_set_ordered(struct madkv *kv, bool is_ordered);
 /* Calls begun whose results madkv_wait has not handed out. */
 size_t madkv_in_flight(const struct madkv *kv);
 

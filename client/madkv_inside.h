@@ -26,6 +26,7 @@ struct madkv {
     struct buf *result;        /* the last call's result; bytes given to the caller point into it */
     struct wire_reader unread; /* pairs of the last scan not taken yet */
     bool more;                 /* the last scan ended early, with pairs left */
+    bool is_unordered;         /* see madkv_set_ordered */
     struct wire_reader items;  /* items of the last check not taken yet */
     struct wire_writer body;   /* scratch: of a check */
     struct wire_check *check;  /* likewise, as the program's stack may be small; NULL at first */

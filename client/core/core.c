@@ -122,9 +122,8 @@ static void call_free(struct client_core *core, struct call *call)
         scan_stop(core, call);
     TAILQ_REMOVE(&core->calls, call, link);
     core->call_count--;
-    core->blocked_count -= call->blocked;
     core->homeless_count -= call->homeless;
-    assert(core->call_count > 0 || (core->blocked_count == 0 && core->homeless_count == 0));
+    assert(core->call_count > 0 || core->homeless_count == 0);
     free(call);
 }
 
@@ -183,35 +182,6 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     return call;
 }
 
-/* Whether calls on one key must not pass it. */
-static bool call_is_ordered(const struct call *call)
-{
-    return !call->is_ask && !call->unordered && call->op != WIRE_KV_SCAN;
-}
-
-/* The oldest unfinished ordered call on the key of `call`, `call` itself apart. */
-static struct call *call_same_key(struct client_core *core, const struct call *call)
-{
-    struct call *other;
-    TAILQ_FOREACH(other, &core->calls, link)
-    {
-        if (other != call && call_is_ordered(other) && other->key_hash == call->key_hash &&
-            span_equal(other->key, call->key))
-            return other;
-    }
-    return NULL;
-}
-
-static void call_submit(struct client_core *core, struct call *call)
-{
-    if (call_is_ordered(call) && call_same_key(core, call) != NULL) {
-        call->blocked = true;
-        core->blocked_count++;
-    }
-    if (!call->blocked)
-        route_call(core, call);
-}
-
 void call_end(struct client_core *core, struct call *call, enum client_outcome outcome,
               enum client_reason reason, struct client_done *done)
 {
@@ -228,16 +198,12 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
     core->counters.unknown += outcome == CLIENT_UNKNOWN;
     if (call->request != NULL)
         session_release(core, call->request);
-    struct call *next = NULL;
-    if (core->blocked_count > 0 && !call->blocked && call_is_ordered(call))
-        next = call_same_key(core, call);
+    if (outcome == CLIENT_FAILED)
+        order_recall_later(core, call);
+    struct call *next = order_remove(call);
     call_free(core, call);
-    if (next != NULL) {
-        assert(next->blocked);
-        next->blocked = false;
-        core->blocked_count--;
-        route_call(core, next);
-    }
+    if (next != NULL)
+        order_advance(core, next);
 }
 
 void call_fail_with(struct client_core *core, struct call *call, enum client_reason reason, struct buf *sentence)
@@ -333,7 +299,7 @@ uint64_t client_core_submit(struct client_core *core, wire_time now, const struc
         copy.value = span_of(NULL, 0);
     struct call *call = call_new(core, &copy);
     uint64_t id = call->id;
-    call_submit(core, call);
+    order_submit(core, call);
     core_finish(core);
     return id;
 }
@@ -351,6 +317,7 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
         core, &(struct client_call){.value = ask->body, .timeout = ask->timeout, .context = ask->context});
     call->is_ask = call->outwaits_others = true;
     call->kind = ask->kind;
+    call->may_wait = ask->may_wait;
     call->group = ask->of_partition ? ask->partition : WIRE_GROUP_MANAGERS;
     uint64_t id = call->id;
     route_call(core, call);
@@ -401,7 +368,7 @@ static void receive_reply(struct client_core *core, struct group *group, wire_re
         group_time_result(core, group, request, request_tag_serial(message->reply.tag));
     if (request == NULL || request->group != group->id) {
         core->counters.duplicates++;
-    } else {
+    } else if (!order_take_reply(core, request, &message->reply)) {
         bool last = request->state == REQUEST_FLIGHT &&
                     request_tag_serial(message->reply.tag) == request->last_serial;
         bool is_of_copy = request_tag_serial(message->reply.tag) > request->last_serial;
@@ -477,8 +444,10 @@ void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
 {
     core_begin(core, now, out);
     struct request *request = request_find(core, tag);
-    if (request != NULL && request->state == REQUEST_FLIGHT &&
-        request_tag_serial(tag) == request->last_serial) {
+    bool is_last = request != NULL && request_tag_serial(tag) == request->last_serial;
+    if (is_last && request->state == REQUEST_AHEAD)
+        request_hold(core, request);
+    if (is_last && request->state == REQUEST_FLIGHT) {
         core->counters.unsent++;
         struct group *group = group_find(core, request->group);
         if (!group_shun(core, group, request, false)) {
@@ -592,7 +561,7 @@ const struct client_counters *client_core_counters(const struct client_core *cor
 
 static bool is_busy(const struct group *group)
 {
-    return !TAILQ_EMPTY(&group->waiting) || group_has_requests(group);
+    return group_has_waiting(group) || group_has_requests(group);
 }
 
 static void take_older(struct client_health *health, const struct group *group)

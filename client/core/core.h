@@ -30,7 +30,7 @@
  *     longer the longer it is silent, and the read is soon asked elsewhere. Only if all rest do reads go where writes
  *     go. Of a chain the map says so, of other groups the last answer to a read.
  *   - The client stays with its first cluster (home.h), and asks a server now and then whether the topology has changed.
- *   - Calls of one client on the same key are sent one after the other, in the order submitted, but for
+ *   - Calls of one client on the same key take effect and end in the order submitted (core_order.c), but for
  *     those that are said to be unordered.
  *
  * `now` never goes back. Effects are appended to `out`; the caller carries them out in order. One
@@ -111,6 +111,7 @@ struct client_ask {
     wire_time timeout;        /* give up that long after submit; 0: never */
     bool of_partition;        /* it is not for the managers, but for ... */
     uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
+    bool may_wait;            /* for long. Such writes have a session of their own, so that they stop no other one's window */
     void *context;            /* handed back with the end of the call */
 };
 
@@ -251,8 +252,6 @@ bool client_core_is_former(const struct client_core *core, struct client_endpoin
 size_t client_core_unfinished(const struct client_core *core);
 /* How long a send to that group now waits for its answer: see try_timeout_max. */
 wire_time client_core_try_timeout(struct client_core *core, uint32_t group);
-/* Whether that call is a write which waits because the window of its session is full. */
-bool client_core_lacks_number(struct client_core *core, uint64_t id);
 /* The map in use, or NULL: none yet, or a fixed server list. Good until the next event. */
 const struct wire_map *client_core_map(const struct client_core *core);
 /* Likewise the whole shape, with the table by which calls are routed. */

@@ -43,8 +43,9 @@ void denied_request(struct client_core *core, struct group *group, struct reques
         fail(core, request, why);
         return;
     }
-    request_free(core, &group->opening);
-    while ((request = TAILQ_FIRST(&group->waiting)) != NULL)
+    struct session *session = &group->sessions[request->may_wait];
+    request_free(core, &session->opening);
+    while ((request = TAILQ_FIRST(&session->waiting)) != NULL)
         call_fail(core, request->call, CLIENT_REASON_DENIED);
 }
 

@@ -50,7 +50,8 @@ static bool may_copy(const struct client_core *core, const struct group *group,
     if (request_sending_time(request) > 0)
         return false;
     return request->kind != WIRE_CALL_WRITE || request->in_doubt ||
-           (session_is_current(group, request) && core->now - group->session_seen < IDLE_AFTER);
+           (session_is_current(group, request) &&
+            core->now - group->sessions[request->may_wait].seen < IDLE_AFTER);
 }
 
 static struct wire_message *send_empty_command(struct client_core *core, const struct group *group,

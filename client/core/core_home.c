@@ -50,7 +50,7 @@ struct buf *home_explain(const struct client_core *core)
 static bool may_fail(const struct call *call)
 {
     const struct request *request = call->request;
-    return !call->outwaits_others && !call->blocked &&
+    return !call->outwaits_others && call->earlier == NULL &&
            (request == NULL || request->in_doubt || !request_maybe_proposed(request));
 }
 

@@ -9,6 +9,7 @@
  *     core_detour.c   one of them forwards requests if only this client cannot reach the leader
  *     core_seats.c    finding the managers
  *     core_session.c  sessions: numbers, window, opening, losing, closing
+ *     core_order.c    calls on one key
  *     core_route.c    which group a call belongs to
  *     core_shape.c    the cluster's shape: asking for it, and living with another one
  *     core_refresh.c  asking a server now and then whether the topology has changed
@@ -40,6 +41,7 @@ enum request_state {
     REQUEST_WAITING, /* a write without a number: no session yet, or its window is full */
     REQUEST_READY,   /* to be sent as soon as the group's pause is over */
     REQUEST_FLIGHT,  /* sent, no answer yet; in `watches` if it is of one, else in `turns` if it is spread */
+    REQUEST_AHEAD,   /* none: sent, no answer yet, and an older call on its key has not ended */
 };
 
 /* What a request is for. */
@@ -78,12 +80,25 @@ struct request {
     bool spread;                  /* that was any replica's turn, not the target */
     bool is_for_leader;           /* a replica that answers reads cannot answer this one */
     bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
+    bool may_wait;                /* as in struct client_ask; also of the OPEN for such writes */
+    uint8_t gap;                  /* of its last send, as in struct wire_command */
     uint64_t session;             /* of a write with a number, else 0 */
-    uint64_t life;                /* likewise: which session of its group, by group.life */
+    uint64_t life;                /* likewise: which session of its group, by session.life */
     uint64_t number;              /* likewise; of WATCH: which of the client's */
     uint64_t lowest;              /* as it was when it got its number */
 };
 TAILQ_HEAD(request_queue, request);
+
+struct session {
+    struct request_queue waiting; /* writes without a number; by call, oldest first */
+    struct request *opening;      /* the OPEN on its way, or NULL */
+    uint64_t id;                  /* of the open session, or 0 */
+    wire_time seen;               /* when an answer last showed that it exists */
+    uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
+    uint64_t next_number;         /* next to be given, from 1 */
+    uint64_t lowest;              /* lowest number without an end; <= next_number */
+    uint64_t ended;               /* bit i: number lowest + i has ended; bit 0 is never set */
+};
 
 /* The way to a group's leader. */
 struct detour {
@@ -137,18 +152,12 @@ struct group {
     enum client_trouble trouble;  /* NONE: the last answer was useful, or nothing was asked yet */
     wire_time trouble_since;      /* when it began */
     wire_time trouble_last;       /* when a replica last gave that reason */
-    struct request_queue waiting; /* by call, oldest first */
     struct request_queue ready;   /* any order */
     struct request_queue flight;  /* those to a target, by time of sending */
     struct request_queue turns;   /* reads that were a replica's turn, by `due` */
     struct request_queue watches; /* questions of watches, to any replica, by `due` */
-    struct request *opening;      /* the OPEN on its way, or NULL */
-    uint64_t session;             /* the open session, or 0 */
-    wire_time session_seen;       /* when an answer last showed that it exists */
-    uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
-    uint64_t next_number;         /* next to be given, from 1 */
-    uint64_t lowest;              /* lowest number without an end; <= next_number */
-    uint64_t ended;               /* bit i: number lowest + i has ended; bit 0 is never set */
+    struct session sessions[2];   /* by request.may_wait */
+    wire_time pipelines_from;     /* it has refused a write with a predecessor, so none is sent before this time */
 };
 
 /* A scan's part: what one partition has of it. */
@@ -195,7 +204,9 @@ struct call {
     struct span key;         /* points behind the struct */
     struct span value;       /* likewise */
     wire_time deadline;      /* give up then; WIRE_NEVER */
-    bool blocked;            /* an older call has the same key */
+    struct call *earlier;    /* the unfinished call before it on its key, or NULL */
+    struct call *later;      /* likewise, the one after it */
+    bool may_wait;           /* of an ask: as submitted */
     bool homeless;           /* waits for a map */
     struct request *request; /* of all but SCAN, once routed; of an ask always */
     struct scan *scan;       /* of SCAN, once routed */
@@ -270,7 +281,6 @@ struct client_core {
 
     struct call_queue calls; /* all that are unfinished, oldest first */
     uint32_t call_count;     /* how many */
-    uint32_t blocked_count;  /* how many are blocked */
     uint64_t last_call;      /* id of the newest */
     wire_time next_timeout;  /* no call's deadline is earlier */
 
@@ -291,6 +301,12 @@ struct client_core {
 static inline bool core_needs_map(const struct client_core *core)
 {
     return core->homeless_count > 0 || core->doubts_map || (core->watch_count > 0 && core->server_groups == 0);
+}
+
+/* Writes for it wait for their numbers. */
+static inline bool group_has_waiting(const struct group *group)
+{
+    return !TAILQ_EMPTY(&group->sessions[false].waiting) || !TAILQ_EMPTY(&group->sessions[true].waiting);
 }
 
 /* Requests of it are to be sent, or wait for an answer. */
@@ -320,6 +336,20 @@ struct call *call_behind(struct client_core *core, uint64_t id);
 wire_time core_pause(struct client_core *core, uint32_t pauses);
 struct client_effect *core_effect(struct client_core *core, enum client_effect_kind kind);
 
+/* --- core_order.c --- */
+/* Routes a new call, or queues it behind the calls on its key. */
+void order_submit(struct client_core *core, struct call *call);
+/* Takes an ending call out of that queue. Returns the call whose turn it is now, or NULL. */
+struct call *order_remove(struct call *call);
+/* Gives that call its turn. */
+void order_advance(struct client_core *core, struct call *call);
+/* The call was just sent: sends the writes behind it. */
+void order_send_later(struct client_core *core, const struct call *call);
+/* The call loses its number, and was never applied under it. So neither were the writes behind it. */
+void order_recall_later(struct client_core *core, const struct call *call);
+/* Returns true if the reply is to a send with a predecessor, and needs no further handling. */
+bool order_take_reply(struct client_core *core, struct request *request, const struct wire_reply_body *reply);
+
 /* --- core_request.c --- */
 void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count);
 /* A read that was one of many replicas' turn got nothing from it, not even a refusal if `silent`: the next one is asked
@@ -341,6 +371,8 @@ void request_free(struct client_core *core, struct request **request);
 void request_hold(struct client_core *core, struct request *request);
 /* Into READY, or WAITING if it is a write without a number. */
 void request_enqueue(struct client_core *core, struct request *request);
+/* Into FLIGHT: its last send waits for an answer until it is due. */
+void request_await(struct client_core *core, struct request *request);
 /* The tag of questions who leads: no request has its place. */
 #define REQUEST_LEADER_TAG (REQUEST_PLACE_COUNT - 1)
 /* Likewise of pings. */
@@ -364,7 +396,8 @@ static inline wire_time request_sending_time(const struct request *request)
 /* In doubt as of now: an earlier send is, or one is on its way. */
 static inline bool request_maybe_proposed(const struct request *request)
 {
-    return request_changes(request) && (request->in_doubt || request->state == REQUEST_FLIGHT);
+    return request_changes(request) &&
+           (request->in_doubt || request->state == REQUEST_FLIGHT || request->state == REQUEST_AHEAD);
 }
 /* The last send of a request came to nothing: pause, then go to that replica; WIRE_NO_REPLICA: to
  * the one whose turn it is. News about an earlier epoch changes nothing. */
@@ -512,17 +545,20 @@ bool refresh_hear(struct client_core *core, struct client_endpoint from, const s
 /* --- core_session.c --- */
 /* Numbers waiting writes as far as the window goes; opens a session if there is none. */
 void session_advance(struct client_core *core, struct group *group);
-void session_opened(struct client_core *core, struct group *group, uint64_t session);
+void session_opened(struct client_core *core, struct session *self, uint64_t id);
+/* Gives a write the next number. Returns false if it has to wait for one, or another write does. */
+bool session_try_number(const struct client_core *core, struct session *self, struct request *request);
 /* The number of the request, if it has one, will not be asked for again. */
 void session_release(struct client_core *core, const struct request *request);
 /* Whether a write's number is of the session that is open now. */
 static inline bool session_is_current(const struct group *group, const struct request *request)
 {
-    return request->number != 0 && group->session != 0 && request->life == group->life;
+    const struct session *session = &group->sessions[request->may_wait];
+    return request->number != 0 && session->id != 0 && request->life == session->life;
 }
 /* The session of that life is gone: forget it, and take the numbers of its writes that are ready
  * and not in doubt back. */
-void session_gone(struct client_core *core, struct group *group, uint64_t life);
+void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life);
 /* Takes the number back; the request is HELD. */
 void session_unnumber(struct client_core *core, struct request *request);
 void session_close(struct client_core *core, struct group *group);
@@ -547,6 +583,10 @@ wire_time turn_patience(const struct group *group);
 void turn_learn(const struct client_core *core, struct group *group, bool spread);
 
 /* --- core_route.c --- */
+/* Gives a call on keys its request, which is HELD. */
+void route_make_request(struct client_core *core, struct call *call, uint32_t group);
+/* Returns true if no partition can have all keys of the call. */
+bool route_is_apart(const struct client_core *core, const struct call *call);
 /* The partition that owns a key; there has to be a map. */
 uint32_t route_group_of_key(const struct client_core *core, struct span key);
 /* Sends a call to where it belongs, or makes it homeless. */

@@ -66,7 +66,7 @@ static void ok_open(struct client_core *core, const struct answer *answer)
 {
     uint64_t session = answer->message->reply.session;
     if (session != 0) {
-        session_opened(core, answer->group, session);
+        session_opened(core, &answer->group->sessions[answer->request->may_wait], session);
         return;
     }
     core->counters.malformed++;
@@ -97,7 +97,7 @@ static void on_ok(struct client_core *core, const struct answer *answer)
     if (answer->request->kind == WIRE_CALL_READ)
         turn_learn(core, answer->group, answer->message->reply.session != 0);
     if (session_is_current(answer->group, answer->request))
-        answer->group->session_seen = core->now;
+        answer->group->sessions[answer->request->may_wait].seen = core->now;
     if (answer->last && answer->request->watch == NULL)
         hedge_note_answer(core, answer->group, answer->request);
     if (answer->last && answer->request->spread)
@@ -197,7 +197,7 @@ static void on_gone(struct client_core *core, const struct answer *answer)
     if (session_is_current(answer->group, request)) /* else the next one is on its way already */
         group_retreat(core, answer->group, request->epoch, answer->from, CLIENT_TROUBLE_SESSION);
     request_hold(core, request);
-    session_gone(core, answer->group, request->life);
+    session_gone(core, answer->group, request->may_wait, request->life);
     if (request->in_doubt) {
         call_fail(core, request->call, CLIENT_REASON_SESSION_GONE);
         return;
@@ -214,11 +214,11 @@ static void on_stale(struct client_core *core, const struct answer *answer)
 }
 
 /* A group that is another one has no session for us: the writes that wait for one belong elsewhere. */
-static void refuse_session(struct client_core *core, struct group *group)
+static void refuse_session(struct client_core *core, struct session *session)
 {
     struct request *request;
-    request_free(core, &group->opening);
-    while ((request = TAILQ_FIRST(&group->waiting)) != NULL) {
+    request_free(core, &session->opening);
+    while ((request = TAILQ_FIRST(&session->waiting)) != NULL) {
         request_hold(core, request);
         route_wrong_group(core, request, false);
     }
@@ -269,7 +269,7 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         return;
     }
     if (wrong_group && request->purpose == REQUEST_FOR_OPEN) {
-        refuse_session(core, answer->group);
+        refuse_session(core, &answer->group->sessions[request->may_wait]);
         return;
     }
     if (request->watch != NULL && wrong_group && has_moved(core, answer)) {

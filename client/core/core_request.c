@@ -10,10 +10,10 @@
 
 #define SERIAL_MAX ((UINT64_C(1) << (64 - REQUEST_PLACE_BITS)) - 1)
 
-/* An OPEN per group, the MAP, per call and watch a request to each partition at most, and the places of pings, of the questions
+/* Two OPENs per group, the MAP, per call and watch a request to each partition at most, and the places of pings, of the questions
  * who leads, and of those for the topology. */
 static_assert(REQUEST_PLACE_COUNT >
-                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 1) * WIRE_PARTITION_COUNT_MAX + 4,
+                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 2) * WIRE_PARTITION_COUNT_MAX + 4,
               "places never run out");
 /* A newer ballot makes pauses short again at most that often: elections are no more frequent. */
 #define RENEWAL_TIME WIRE_SECOND
@@ -37,9 +37,9 @@ void group_init(struct client_core *core, struct group *group, uint32_t id, uint
     group->renewed = -RENEWAL_TIME;
     group->confirmed = -1;
     group->try_timeout = core->try_timeout;
-    group->next_number = group->lowest = 1;
     detour_reset(group, WIRE_NO_REPLICA);
-    TAILQ_INIT(&group->waiting);
+    TAILQ_INIT(&group->sessions[false].waiting);
+    TAILQ_INIT(&group->sessions[true].waiting);
     TAILQ_INIT(&group->ready);
     TAILQ_INIT(&group->flight);
     TAILQ_INIT(&group->turns);
@@ -67,9 +67,10 @@ void group_resize(struct client_core *core, struct group *group, uint8_t replica
 
 void group_clear(struct client_core *core, struct group *group)
 {
-    if (group->opening != NULL)
-        request_free(core, &group->opening);
-    assert(TAILQ_EMPTY(&group->waiting) && !group_has_requests(group));
+    for (struct session *at = group->sessions; at <= &group->sessions[true]; at++)
+        if (at->opening != NULL)
+            request_free(core, &at->opening);
+    assert(!group_has_waiting(group) && !group_has_requests(group));
 }
 
 struct group *group_find(struct client_core *core, uint32_t id)
@@ -204,12 +205,13 @@ static struct request_queue *queue_of(struct client_core *core, const struct req
     assert(group != NULL);
     switch (request->state) {
     case REQUEST_WAITING:
-        return &group->waiting;
+        return &group->sessions[request->may_wait].waiting;
     case REQUEST_READY:
         return &group->ready;
     case REQUEST_FLIGHT:
         return request->watch != NULL ? &group->watches : request->spread ? &group->turns : &group->flight;
     case REQUEST_HELD:
+    case REQUEST_AHEAD:
         break;
     }
     return NULL;
@@ -235,15 +237,15 @@ void request_free(struct client_core *core, struct request **request_p)
 }
 
 /* Among the waiting by age: a write that lost its number goes back to where it was. */
-static void insert_waiting(struct group *group, struct request *request)
+static void insert_waiting(struct session *session, struct request *request)
 {
-    struct request *before = TAILQ_LAST(&group->waiting, request_queue);
+    struct request *before = TAILQ_LAST(&session->waiting, request_queue);
     while (before != NULL && before->call->id > request->call->id)
         before = TAILQ_PREV(before, request_queue, link);
     if (before == NULL)
-        TAILQ_INSERT_HEAD(&group->waiting, request, link);
+        TAILQ_INSERT_HEAD(&session->waiting, request, link);
     else
-        TAILQ_INSERT_AFTER(&group->waiting, before, request, link);
+        TAILQ_INSERT_AFTER(&session->waiting, before, request, link);
 }
 
 void request_enqueue(struct client_core *core, struct request *request)
@@ -252,7 +254,7 @@ void request_enqueue(struct client_core *core, struct request *request)
     request_hold(core, request);
     if (request->kind == WIRE_CALL_WRITE && request->number == 0) {
         request->state = REQUEST_WAITING;
-        insert_waiting(group, request);
+        insert_waiting(&group->sessions[request->may_wait], request);
     } else {
         request->state = REQUEST_READY;
         TAILQ_INSERT_TAIL(&group->ready, request, link);
@@ -306,6 +308,12 @@ static void insert_by_due(struct request_queue *queue, struct request *request)
         TAILQ_INSERT_AFTER(queue, before, request, link);
 }
 
+void request_await(struct client_core *core, struct request *request)
+{
+    request->state = REQUEST_FLIGHT;
+    insert_by_due(queue_of(core, request), request);
+}
+
 struct wire_message *request_copy(struct client_core *core, struct group *group, struct request *request,
                                   wire_replica to)
 {
@@ -322,7 +330,7 @@ struct wire_message *request_copy(struct client_core *core, struct group *group,
     message->request.session = request->session;
     message->request.number = request->number;
     /* Under a session that was given up only the number itself is known to be safe. */
-    message->request.lowest = session_is_current(group, request) ? group->lowest : request->lowest;
+    message->request.lowest = session_is_current(group, request) ? group->sessions[request->may_wait].lowest : request->lowest;
     message->payload = buf_ref(request->payload);
     return message;
 }
@@ -338,14 +346,13 @@ static void request_send(struct client_core *core, struct group *group, struct r
     request->sent = core->now;
     request->due = core->now + (request->spread ? turn_patience(group) : group->try_timeout);
     request->epoch = group->epoch;
-    request->state = REQUEST_FLIGHT;
     if (request->watch != NULL)
         watch_aim(core, group, request);
     else if (core->try_timeout_max == core->try_timeout) /* else the timeout follows the link already */
         request->due += request_sending_time(request);
     if (request->watch == NULL || group->trouble != CLIENT_TROUBLE_NONE)
         detour_expect_answer(core, group, request->to);
-    insert_by_due(queue_of(core, request), request);
+    request_await(core, request);
     if (trial != WIRE_NO_REPLICA && trial != request->to) {
         turn_try(core, group, trial);
         request_copy(core, group, request, trial);
@@ -353,6 +360,9 @@ static void request_send(struct client_core *core, struct group *group, struct r
     request_copy(core, group, request, request->to)->request.kind |= hedge_mark(core, group, request);
     request->last_serial = request->newest_serial;
     request->copies = 0;
+    request->gap = 0;
+    if (request->purpose == REQUEST_FOR_CALL)
+        order_send_later(core, request->call);
 }
 
 bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent)

@@ -26,25 +26,24 @@ uint32_t route_group_of_key(const struct client_core *core, struct span key)
 static void start_ask(struct client_core *core, struct call *call)
 {
     call->request = request_new(core, REQUEST_FOR_ASK, call->kind, call->group, buf_copy(call->value));
+    call->request->may_wait = call->may_wait;
     call->request->call = call;
     request_enqueue(core, call->request);
 }
 
-static void start_request(struct client_core *core, struct call *call, uint32_t group)
+void route_make_request(struct client_core *core, struct call *call, uint32_t group)
 {
     struct wire_kv_call body = {.op = call->op, .key = call->key, .value = call->value, .peeks = call->peeks};
     enum wire_call_kind kind = wire_kv_is_read(call->op) ? WIRE_CALL_READ : WIRE_CALL_WRITE;
     call->request = request_new(core, REQUEST_FOR_CALL, kind, group, wire_kv_call_to_buf(&body));
     call->request->call = call;
-    request_enqueue(core, call->request);
 }
 
-/* Whether no partition can have all keys of the call. */
-static bool is_apart(const struct client_core *core, const struct call *call)
+bool route_is_apart(const struct client_core *core, const struct call *call)
 {
     struct span key;
     bool apart = false;
-    if (!wire_kv_is_check(call->op))
+    if (!wire_kv_is_check(call->op) || core->server_groups == 1)
         return false;
     struct wire_check *check = wire_alloc(sizeof *check); /* the program's stack may be small */
     bool decodes = wire_check_decode(call->value, check) == WIRE_OK;
@@ -56,13 +55,14 @@ static bool is_apart(const struct client_core *core, const struct call *call)
 
 void route_drop_request(struct client_core *core, struct call *call)
 {
+    order_recall_later(core, call);
     session_release(core, call->request);
     request_free(core, &call->request);
 }
 
 void route_call(struct client_core *core, struct call *call)
 {
-    assert(!call->blocked && !call->homeless);
+    assert(call->earlier == NULL && !call->homeless);
     if (call_is_for_managers(call)) {
         start_ask(core, call);
         return;
@@ -89,9 +89,8 @@ void route_call(struct client_core *core, struct call *call)
         return;
     }
     if (call->request == NULL)
-        start_request(core, call, route_group_of_key(core, call->key));
-    else
-        request_enqueue(core, call->request); /* only its own partition can end the doubt */
+        route_make_request(core, call, route_group_of_key(core, call->key));
+    request_enqueue(core, call->request); /* one in doubt stays, since only its own partition can end the doubt */
 }
 
 void route_wrong_group(struct client_core *core, struct request *request, bool has_moved)
@@ -110,7 +109,7 @@ void route_wrong_group(struct client_core *core, struct request *request, bool h
         call_fail(core, call, CLIENT_REASON_WRONG_GROUP);
         return;
     }
-    if (!has_moved && is_apart(core, call)) {
+    if (!has_moved && route_is_apart(core, call)) {
         call_fail(core, call, CLIENT_REASON_APART);
         return;
     }

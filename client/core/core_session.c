@@ -1,5 +1,5 @@
-/* Sessions of the client core: one per group, opened when the first write to it comes up. See
- * core_inside.h; the servers' side is the session table of smr (Ongaro's thesis, 6.3).
+/* Sessions of the client core: one per group, and one more for writes that may wait for long. Each is opened when its
+ * first write comes up. See core_inside.h; the servers' side is the session table of smr (Ongaro's thesis, 6.3).
  *
  * Numbers are given in order and their ends come in any order; `ended` has a bit for each number
  * from `lowest` on, and lowest moves over ended ones. The servers keep answers from lowest up and
@@ -10,62 +10,66 @@
 
 static_assert(WIRE_SESSION_WINDOW <= 64, "a window fits the bits of `ended`");
 
-static bool window_open(const struct group *group)
+static bool window_open(const struct session *self)
 {
-    return group->session != 0 && group->next_number - group->lowest < WIRE_SESSION_WINDOW;
+    return self->id != 0 && self->next_number - self->lowest < WIRE_SESSION_WINDOW;
 }
 
-static void number_end(struct group *group, uint64_t number)
+static void number_end(struct session *self, uint64_t number)
 {
-    assert(number >= group->lowest && number < group->next_number);
-    group->ended |= UINT64_C(1) << (number - group->lowest);
-    while ((group->ended & 1) != 0) {
-        group->ended >>= 1;
-        group->lowest++;
+    assert(number >= self->lowest && number < self->next_number);
+    self->ended |= UINT64_C(1) << (number - self->lowest);
+    while ((self->ended & 1) != 0) {
+        self->ended >>= 1;
+        self->lowest++;
     }
-    assert(group->lowest <= group->next_number);
+    assert(self->lowest <= self->next_number);
 }
 
-static void open_session(struct client_core *core, struct group *group)
+static bool give_number(const struct client_core *core, struct session *self, struct request *request)
 {
+    if (!window_open(self) || refresh_holds_write(core, request))
+        return false;
+    request->session = self->id;
+    request->life = self->life;
+    request->number = self->next_number++;
+    request->lowest = self->lowest;
+    return true;
+}
+
+bool session_try_number(const struct client_core *core, struct session *self, struct request *request)
+{
+    return TAILQ_EMPTY(&self->waiting) && give_number(core, self, request);
+}
+
+static void advance(struct client_core *core, struct session *self)
+{
+    struct request *request;
     uint8_t *nothing;
-    group->opening =
-        request_new(core, REQUEST_FOR_OPEN, WIRE_CALL_OPEN, group->id, buf_new(0, &nothing));
-    request_enqueue(core, group->opening);
+    while ((request = TAILQ_FIRST(&self->waiting)) != NULL && give_number(core, self, request))
+        request_enqueue(core, request);
+    if (request == NULL || self->id != 0 || self->opening != NULL)
+        return;
+    self->opening = request_new(core, REQUEST_FOR_OPEN, WIRE_CALL_OPEN, request->group, buf_new(0, &nothing));
+    self->opening->may_wait = request->may_wait;
+    request_enqueue(core, self->opening);
 }
 
 void session_advance(struct client_core *core, struct group *group)
 {
-    struct request *request;
-    while ((request = TAILQ_FIRST(&group->waiting)) != NULL && window_open(group) &&
-           !refresh_holds_write(core, request)) {
-        request->session = group->session;
-        request->life = group->life;
-        request->number = group->next_number++;
-        request->lowest = group->lowest;
-        request_enqueue(core, request);
-    }
-    if (request != NULL && group->session == 0 && group->opening == NULL)
-        open_session(core, group);
+    advance(core, &group->sessions[false]);
+    advance(core, &group->sessions[true]);
 }
 
-bool client_core_lacks_number(struct client_core *core, uint64_t id)
+void session_opened(struct client_core *core, struct session *self, uint64_t id)
 {
-    const struct call *call = call_behind(core, id - 1);
-    const struct request *request = call != NULL && call->id == id ? call->request : NULL;
-    return request != NULL && request->state == REQUEST_WAITING &&
-           group_find(core, request->group)->session != 0;
-}
-
-void session_opened(struct client_core *core, struct group *group, uint64_t session)
-{
-    assert(group->session == 0 && session != 0);
-    request_free(core, &group->opening);
-    group->session = session;
-    group->session_seen = core->now;
-    group->life++;
-    group->next_number = group->lowest = 1;
-    group->ended = 0;
+    assert(self->id == 0 && id != 0);
+    request_free(core, &self->opening);
+    self->id = id;
+    self->seen = core->now;
+    self->life++;
+    self->next_number = self->lowest = 1;
+    self->ended = 0;
     core->counters.sessions++;
 }
 
@@ -73,12 +77,13 @@ void session_release(struct client_core *core, const struct request *request)
 {
     struct group *group = group_find(core, request->group);
     if (group != NULL && session_is_current(group, request))
-        number_end(group, request->number);
+        number_end(&group->sessions[request->may_wait], request->number);
 }
 
 void session_unnumber(struct client_core *core, struct request *request)
 {
     assert(!request->in_doubt);
+    order_recall_later(core, request->call);
     session_release(core, request);
     request->session = request->life = request->number = request->lowest = 0;
     /* Answers to what went out under that number mean nothing any more. */
@@ -86,14 +91,14 @@ void session_unnumber(struct client_core *core, struct request *request)
         request->first_serial = request->last_serial + 1;
 }
 
-void session_gone(struct client_core *core, struct group *group, uint64_t life)
+void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life)
 {
-    if (group->life == life)
-        group->session = 0;
+    if (group->sessions[may_wait].life == life)
+        group->sessions[may_wait].id = 0;
     struct request *request = TAILQ_FIRST(&group->ready);
     while (request != NULL) {
         struct request *next = TAILQ_NEXT(request, link);
-        if (request->number != 0 && request->life == life && !request->in_doubt) {
+        if (request->number != 0 && request->may_wait == may_wait && request->life == life && !request->in_doubt) {
             request_hold(core, request);
             session_unnumber(core, request);
             request_enqueue(core, request);
@@ -104,12 +109,14 @@ void session_gone(struct client_core *core, struct group *group, uint64_t life)
 
 void session_close(struct client_core *core, struct group *group)
 {
-    if (group->session == 0)
-        return;
-    uint8_t *nothing;
-    struct wire_message *message = group_message(core, group, group->target);
-    message->request.kind = WIRE_CALL_CLOSE;
-    message->request.session = group->session;
-    message->payload = buf_new(0, &nothing);
-    group->session = 0;
+    for (struct session *self = group->sessions; self <= &group->sessions[true]; self++) {
+        if (self->id == 0)
+            continue;
+        uint8_t *nothing;
+        struct wire_message *message = group_message(core, group, group->target);
+        message->request.kind = WIRE_CALL_CLOSE;
+        message->request.session = self->id;
+        message->payload = buf_new(0, &nothing);
+        self->id = 0;
+    }
 }

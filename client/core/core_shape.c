@@ -220,7 +220,8 @@ static void forget_bygone(struct client_core *core, const struct wire_shape *nex
         struct group *group = core->servers[i];
         if (next->bygone[i] == core->shape.bygone[i])
             continue;
-        session_gone(core, group, group->life);
+        session_gone(core, group, false, group->sessions[false].life);
+        session_gone(core, group, true, group->sessions[true].life);
         group->ballot = group->served = (struct wire_ballot){0};
     }
 }
@@ -266,7 +267,7 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         struct call *next = TAILQ_NEXT(call, link);
-        if (!call->blocked && !call_is_for_managers(call) &&
+        if (call->earlier == NULL && !call_is_for_managers(call) &&
             (is_other_cluster || must_leave(core, call, slots_moved)))
             evict(core, call, is_other_cluster);
         call = next;
@@ -287,8 +288,9 @@ static void drop_idle_opens(struct client_core *core)
 {
     for (uint32_t i = wire_map_partition_count(&core->shape.map); i < core->server_groups; i++) {
         struct group *group = core->servers[i];
-        if (group->opening != NULL && TAILQ_EMPTY(&group->waiting))
-            request_free(core, &group->opening);
+        for (struct session *at = group->sessions; at <= &group->sessions[true]; at++)
+            if (at->opening != NULL && TAILQ_EMPTY(&at->waiting))
+                request_free(core, &at->opening);
     }
 }
 

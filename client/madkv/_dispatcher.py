@@ -115,6 +115,7 @@ class Dispatcher(Shared):
         try:
             lane = self._lane_with_room(call.queue == _SEVERAL)
             lane.session.limit(call.end)
+            lane.session.set_ordered(call.queue != _SEVERAL or self._router is None)
             call.is_sent = True
             lane.calls[call.request.start(lane.session)] = call
             self._count(call, 1)

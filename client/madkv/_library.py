@@ -169,6 +169,7 @@ def _load() -> ctypes.CDLL:
             ("timed_out", ctypes.c_bool, [handle]),
             ("clone", ctypes.c_int, [handle, pointer(RawOptions), pointer(handle)]),
             ("set_timeout", ctypes.c_int, [handle, ctypes.c_int64]),
+            ("set_ordered", None, [handle, ctypes.c_bool]),
             ("partition", ctypes.c_int, [handle, ctypes.c_char_p, size]),
             ("start_scan", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
             ("start_scan_reverse", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),

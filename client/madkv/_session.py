@@ -89,6 +89,10 @@ class Session:
             LIBRARY.madkv_set_timeout(self.handle, self._timeout_ms)
         self._has_other_timeout = end is not None
 
+    def set_ordered(self, is_ordered: bool) -> None:
+        """With False, the calls that begin next may pass others that have the same first key."""
+        LIBRARY.madkv_set_ordered(self.handle, is_ordered)
+
     def begin(self, function: Callable[..., int], key: bytes, *arguments: object) -> int:
         """Begins a call with that function of the library, and returns its number."""
         call = ctypes.c_uint64()

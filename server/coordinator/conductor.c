@@ -37,6 +37,7 @@ bool conductor_ask(struct conductor *self, struct rpc *rpc, enum wire_call_kind 
     wire_writer_clear(&self->body);
     wire_kv_call_encode(&call, &self->body);
     ask.body = wire_writer_span(&self->body);
+    ask.may_wait = rpc->waits;
     ask.timeout = timeout_of(self, rpc, kind);
     if (!has_place(self) || caller_ask(&self->caller, self->now, &ask) == 0) {
         self->retry = self->now + AGAIN;
@@ -103,12 +104,19 @@ void conductor_drop_request(struct conductor *self, struct txn_request *request)
     if (request->deal != NULL)
         request->deal->request = NULL;
     parts_free(&request->parts);
+    free(request->keys);
     free(request);
 }
 
 void conductor_answer(struct conductor *self, struct txn_request *request, enum wire_status status,
                       struct span answer)
 {
+    if (request->is_reservation) {
+        assert(request->deal != NULL);
+        request->deal->request = NULL;
+        request->deal = NULL;
+        return;
+    }
     tell_api(self, request->tag, false, status, answer);
     conductor_drop_request(self, request);
 }
@@ -133,6 +141,7 @@ void conductor_try_again(struct conductor *self, struct txn_request *request)
         pause *= 2;
     pause = pause > PAUSE_MAX ? PAUSE_MAX : pause;
     request->deal = NULL;
+    request->is_contended = self->has_contended = true;
     request->due = self->now + pause / 2 +
                    (wire_time)wire_random_below(&self->random, (uint64_t)(pause / 2) + 1);
 }
@@ -254,6 +263,13 @@ static bool is_all_here(const struct conductor *self, const struct parts *parts)
     return memcmp(&here, &parts->all, sizeof here) == 0;
 }
 
+void conductor_divide(const struct conductor *self, struct txn_request *request)
+{
+    const struct wire_shape *shape = client_core_shape(self->caller.core);
+    parts_divide(&request->parts, shape == NULL ? &self->founded : &shape->table,
+                 shape != NULL && shape->has_tags);
+}
+
 static void begin_request(struct conductor *self, struct txn_request *request)
 {
     if (wait_end_overdue(self, request))
@@ -262,9 +278,7 @@ static void begin_request(struct conductor *self, struct txn_request *request)
         conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         return;
     }
-    const struct wire_shape *shape = client_core_shape(self->caller.core);
-    parts_divide(&request->parts, shape == NULL ? &self->founded : &shape->table,
-                 shape != NULL && shape->has_tags);
+    conductor_divide(self, request);
     if (request->reads && is_all_here(self, &request->parts)) {
         conductor_doubt_table(self);
         conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
@@ -278,13 +292,14 @@ static void begin_request(struct conductor *self, struct txn_request *request)
         conductor_answer(self, request, WIRE_STATUS_NOT_LEADER, span_of(NULL, 0));
     else if (self->reign == 0)
         wait_for_reign(self, request);
-    else if (!wait_for_silent(self, request))
+    else if (!wait_for_silent(self, request) && !reserve_holds_back(self, request))
         deal_begin(self, request);
 }
 
 static void pump(struct conductor *self)
 {
     struct client_done done;
+    reserve_pump(self);
     struct txn_request *request = TAILQ_FIRST(&self->requests);
     while (request != NULL) {
         struct txn_request *next = TAILQ_NEXT(request, link);
@@ -298,6 +313,7 @@ static void pump(struct conductor *self)
     mover_pump(self->mover, self->now);
     while (caller_next(&self->caller, &done, self->out)) {
         hear(self, &done);
+        reserve_pump(self);
         mover_pump(self->mover, self->now);
     }
     topology_look(&self->topology, self->now, self->caller.core, &self->self);
@@ -423,6 +439,7 @@ static void conductor_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "deals.under_way", self->request_count);
     wire_figure_number(out, "deals.decided", self->decided);
     wire_figure_number(out, "deals.busy", self->busy);
+    wire_figure_number(out, "deals.reserved", self->reserved);
     wire_figure_number(out, "deals.silent", self->silent);
     wire_figure_number(out, "deals.abandoned", self->abandoned);
     wire_figure_number(out, "deals.looked", self->looked);
@@ -447,6 +464,7 @@ static void conductor_destroy(void *role)
         deal_free(self, deal);
         deal = next;
     }
+    reserve_free_all(self);
     mover_free(&self->mover);
     caller_free(&self->caller);
     wire_writer_free(&self->body);
@@ -504,6 +522,7 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
     self->fresh = wire_calloc(SEEN_MAX, sizeof *self->fresh);
     TAILQ_INIT(&self->requests);
     TAILQ_INIT(&self->deals);
+    TAILQ_INIT(&self->reservations);
     caller_init(&self->caller, &core, WIRE_ROLE_GROUP);
     self->mover = mover_new(config, &self->caller);
     probe_init(&self->probe, config, &self->caller);

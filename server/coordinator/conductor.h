@@ -14,6 +14,8 @@
  *   - From the fourth attempt on, TRYs are *patient*: they go out one at a time in ascending order
  *     of partitions, the home included, and wait in each lock queue. That order prevents deadlock,
  *     and the queues prevent starvation.
+ *   - If several transactions wait for the same keys, one patient deal reserves these keys, and
+ *     the transactions then share their commits (conductor_reserve.c).
  *   - END yes is sent only after DECIDE was applied. If the outcome of DECIDE is unknown, the
  *     conductor begins a new reign. Then each deal with a commit record has committed, and no
  *     other ever will.

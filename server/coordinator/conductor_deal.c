@@ -88,13 +88,13 @@ static void check(const struct deal *deal)
 
 /* --- TRY -------------------------------------------------------------------------------------- */
 
-void deal_begin(struct conductor *self, struct txn_request *request)
+static void begin(struct conductor *self, struct txn_request *request, uint64_t number,
+                  uint64_t reservation)
 {
     struct wire_partitions parts = request->parts.all;
-    request->tries++;
-    struct wire_deal name = {
-        .home = self->partition, .reign = self->reign, .number = ++self->number};
-    bool patient = request->tries >= PATIENT_FROM;
+    struct wire_deal name = {.home = self->partition, .reign = self->reign, .number = number};
+    bool is_member = reservation != 0 && reservation != number;
+    bool patient = request->is_reservation || (!is_member && request->tries >= PATIENT_FROM);
     /* The home's part travels in DECIDE. A read or a patient attempt sends it in a TRY. */
     if (!patient && !request->reads)
         parts.bits[self->partition / 64] &= ~(UINT64_C(1) << self->partition % 64);
@@ -104,10 +104,29 @@ void deal_begin(struct conductor *self, struct txn_request *request)
         return;
     }
     deal->patient = patient;
+    deal->reservation = reservation;
+    deal->may_decide = !is_member;
     deal->request = request;
     request->deal = deal;
     wait_watch_soon(self);
     deal_pump(self, deal);
+}
+
+void deal_begin(struct conductor *self, struct txn_request *request)
+{
+    uint64_t number = ++self->number;
+    request->tries++;
+    self->number += request->is_reservation ? WIRE_MEMBERS_MAX : 0;
+    begin(self, request, number, request->is_reservation ? number : 0);
+}
+
+void deal_begin_member(struct conductor *self, struct txn_request *request,
+                       struct reservation *reservation)
+{
+    const struct wire_deal *name = &reservation->request.deal->name;
+    assert(name->reign == self->reign && reservation->members < WIRE_MEMBERS_MAX);
+    request->memberships++;
+    begin(self, request, name->number + ++reservation->members, name->number);
 }
 
 /* Sends the part's TRY. Returns false if it could not be sent now. */
@@ -116,8 +135,10 @@ static bool try_part(struct conductor *self, struct deal *deal, struct part *par
     struct wire_writer bytes = {0};
     wire_writer_clear(&self->inner);
     parts_write(&deal->request->parts, part->rpc.partition, &self->inner);
-    struct wire_try try = {
-        .deal = deal->name, .patient = deal->patient, .part = wire_writer_span(&self->inner)};
+    struct wire_try try = {.deal = deal->name,
+                           .patient = deal->patient,
+                           .part = wire_writer_span(&self->inner),
+                           .reservation = deal->reservation};
     wire_try_encode(&try, &bytes);
     part->rpc.waits = deal->patient;
     if (deal->patient)
@@ -148,14 +169,18 @@ static bool decide(struct conductor *self, struct deal *deal)
 {
     struct parts_answer answers[PARTS_ANSWERS_MAX];
     struct wire_writer body = {0};
-    struct wire_decide decision = {.reign = deal->name.reign, .number = deal->name.number};
+    struct wire_decide decision = {
+        .reign = deal->name.reign, .number = deal->name.number, .reservation = deal->reservation};
     uint32_t own = deal->patient ? WIRE_GROUP_MANAGERS : self->partition;
-    for (size_t i = 0; i < deal->part_count; i++)
+    for (size_t i = 0; i < deal->part_count; i++) {
         if (deal->parts[i].may_be_prepared)
             wire_partitions_add(&decision.partitions, deal->parts[i].rpc.partition);
+        wire_tried_add_dependencies(buf_span(deal->parts[i].answer), &decision.dependencies);
+    }
     if (!parts_decide(&deal->request->parts, own, answers, deal_answers(deal, answers), &self->room,
                       &decision)) {
         deal->request->tries = PATIENT_FROM - 1;
+        deal->request->memberships = MEMBERSHIPS_MAX;
         return false;
     }
     wire_decide_encode(&decision, &body);
@@ -193,9 +218,11 @@ static void conclude(struct conductor *self, struct deal *deal)
         broken |= deal->parts[i].said == WIRE_TRIED_NO;
     }
     self->busy += busy;
-    if (deal->failed) {
+    if (deal->failed && deal->reservation == 0) { /* else the participant may only lack HOT_KEYS */
         conductor_refuse(self, deal->request);
         give_up(deal);
+    } else if (!busy && deal->request->is_reservation) {
+        deal->phase = DEAL_RESERVES;
     } else if (!busy && deal->request->reads) {
         if (broken)
             answer_read(self, deal);
@@ -289,7 +316,7 @@ static void pump_tries(struct conductor *self, struct deal *deal)
         said += part->state == PART_SAID;
         busy = part->state == PART_SAID && part->said == WIRE_TRIED_BUSY;
     }
-    if (busy || said == deal->part_count)
+    if (busy || (said == deal->part_count && deal->may_decide))
         conclude(self, deal);
 }
 
@@ -308,7 +335,7 @@ void deal_pump(struct conductor *self, struct deal *deal)
 
 void deal_drop(struct conductor *self, struct deal *deal)
 {
-    if (deal->phase != DEAL_TRIES)
+    if (deal->phase != DEAL_TRIES && deal->phase != DEAL_RESERVES)
         return;
     give_up(deal);
     deal_pump(self, deal);

@@ -4,6 +4,7 @@
  *     conductor.c        events, clients' requests, leadership
  *     conductor_deal.c   two-phase commit: TRY, DECIDE, END
  *     conductor_wait.c   timeouts: silent partitions, clients that are gone
+ *     conductor_reserve.c  transactions on hot keys share their locks
  *     conductor_look.c   reads without locks
  *     conductor_known.c  recovery: reigns, unfinished commits, parts that stay prepared
  *
@@ -19,15 +20,17 @@
 #include "server/coordinator/mover.h"
 #include "server/coordinator/parts.h"
 #include "server/coordinator/probe.h"
+#include "server/store/kv_lock_queue.h"
 #include "wire/base/histogram.h"
 #include "wire/base/random.h"
 
 enum {
-    CALLS_MAX = 512,  /* clients' requests under way; more get BUSY */
-    DEALS_MAX = 1024, /* deals, with those that still send END; more have to wait */
-    PATIENT_FROM = 4, /* the first attempt whose TRYs are patient */
-    LOOKS_MAX = 3,    /* comparisons of a read before it takes locks */
-    SEEN_MAX = 1024,  /* prepared parts remembered from one DEALS to the next */
+    CALLS_MAX = 512,     /* clients' requests under way; more get BUSY */
+    DEALS_MAX = 1024,    /* deals, with those that still send END; more have to wait */
+    PATIENT_FROM = 4,    /* the first attempt whose TRYs are patient */
+    LOOKS_MAX = 3,       /* comparisons of a read before it takes locks */
+    MEMBERSHIPS_MAX = 8, /* then a request runs alone, which always ends */
+    SEEN_MAX = 1024,     /* prepared parts remembered from one DEALS to the next */
 };
 #define SILENCE (500 * WIRE_MS)       /* a nearby partition's timeout */
 #define TIMEOUT_MAX (2 * WIRE_SECOND) /* a slow partition's longest timeout */
@@ -75,14 +78,26 @@ struct txn_request {
     unsigned tries;                /* attempts so far */
     struct deal *deal;             /* the attempt under way, or NULL */
     struct parts parts;            /* its guards and effects, by partition */
+    bool is_reservation;           /* it has no client, and is not in self->requests */
+    bool is_contended;             /* it has just met a lock, so it may begin a reservation */
+    unsigned memberships;          /* attempts as a member; they do not count as `tries` */
+    struct kv_lock_request *keys;  /* their hashes; NULL until it meets a reservation */
+};
+
+/* Locks the keys of several requests for them (wire/kv/deal.h). */
+struct reservation {
+    TAILQ_ENTRY(reservation) link; /* in self->reservations */
+    struct txn_request request;    /* for all those keys; without a deal once that has failed */
+    unsigned members;              /* how many have begun */
 };
 
 enum deal_phase {
-    DEAL_LOOKS,   /* reads all parts twice, without locks */
-    DEAL_TRIES,   /* phase one: waits for the votes */
-    DEAL_DECIDES, /* waits until DECIDE is applied */
-    DEAL_ENDS,    /* phase two: sends END, to commit if `yes`, else to abort */
-    DEAL_ASKS,    /* a part prepared here waits for its home's answer to HOW */
+    DEAL_LOOKS,    /* reads all parts twice, without locks */
+    DEAL_TRIES,    /* phase one: waits for the votes */
+    DEAL_DECIDES,  /* waits until DECIDE is applied */
+    DEAL_RESERVES, /* a reservation has all its locks, and waits for its members */
+    DEAL_ENDS,     /* phase two: sends END, to commit if `yes`, else to abort */
+    DEAL_ASKS,     /* a part prepared here waits for its home's answer to HOW */
 };
 
 enum part_state {
@@ -111,6 +126,8 @@ struct deal {
     enum deal_phase phase;       /* its progress */
     struct txn_request *request; /* NULL: no client waits for this attempt */
     bool patient;                /* sends its TRYs in order, and they wait for locks */
+    uint64_t reservation;        /* as in TRY */
+    bool may_decide;             /* false while an earlier member of its reservation lacks votes */
     bool yes;                    /* in ENDS: it committed */
     bool forgets;                /* in ENDS: FORGET follows when all parts have ended */
     bool failed;                 /* a participant refused TRY; in LOOKS: a key was absent */
@@ -123,7 +140,6 @@ struct deal {
 /* How promptly a partition answers. */
 struct partition_health {
     unsigned open;       /* RPCs under way, without patient TRYs */
-    unsigned waiting;    /* patient TRYs under way */
     wire_time heard;     /* its last answer, or when `open` last rose from 0 */
     wire_time timeout;   /* then it counts as silent; longer for a slow partition */
     bool timed_out;      /* the last RPC timed out while it was silent */
@@ -159,13 +175,17 @@ struct conductor {
     TAILQ_HEAD(, txn_request) requests;       /* clients' calls, oldest first */
     size_t request_count;                     /* how many */
     size_t requests_max, deals_max, rpcs_max; /* bounds, which only tests lower */
-    TAILQ_HEAD(, deal) deals;                 /* in no order */
+    TAILQ_HEAD(, deal) deals;                 /* oldest first */
     size_t deal_count;                        /* how many */
     struct partition_health *health;          /* by partition */
     wire_time silence;                        /* SILENCE, as configured */
     wire_time command_time;                   /* COMMAND_TIME, likewise */
     wire_time retry;                          /* when to retry RPCs; WIRE_NEVER: none needs it */
     wire_time watch_due;                      /* when to check for timeouts; WIRE_NEVER: no need */
+
+    TAILQ_HEAD(, reservation) reservations; /* oldest first */
+    bool has_contended;                     /* some request is_contended */
+    wire_time reserves_from;                /* one has failed, so none begins before this time */
 
     wire_time known_due;     /* when to list the unfinished transactions again */
     uint64_t known_reign;    /* the reign when DEALS was last sent */
@@ -179,7 +199,7 @@ struct conductor {
 
     struct wire_writer body, inner; /* scratch */
     struct parts_room room;         /* likewise */
-    uint64_t decided, busy, silent, abandoned, looked,
+    uint64_t decided, busy, silent, abandoned, looked, reserved,
         settled;                   /* counters: see conductor_figures */
     struct wire_histogram call_us; /* duration of requests */
 };
@@ -188,7 +208,9 @@ struct conductor {
 /* Sends an RPC. Returns false, and schedules a retry, if too many are under way. */
 bool conductor_ask(struct conductor *self, struct rpc *rpc, enum wire_call_kind kind,
                    enum wire_kv_op op, struct span value);
-/* Answers the client, and frees the request. */
+/* Finds the owners of the request's keys. */
+void conductor_divide(const struct conductor *self, struct txn_request *request);
+/* Answers the client, and frees the request. That of a reservation only loses its deal. */
 void conductor_answer(struct conductor *self, struct txn_request *request, enum wire_status status,
                       struct span answer);
 /* Likewise, if a participant is too old for the request. */
@@ -212,13 +234,16 @@ struct deal *deal_new(struct conductor *self, const struct wire_deal *name, enum
 void deal_free(struct conductor *self, struct deal *deal);
 /* Begins the next attempt at a request that has none under way. */
 void deal_begin(struct conductor *self, struct txn_request *request);
+/* Likewise, as the next member of a reservation that has its locks. */
+void deal_begin_member(struct conductor *self, struct txn_request *request,
+                       struct reservation *reservation);
 /* Sends the RPCs that the deal's phase calls for. May free the deal. */
 void deal_pump(struct conductor *self, struct deal *deal);
 /* Takes the outcome of a TRY or END. May free the deal. */
 void deal_hear(struct conductor *self, struct part *part, const struct client_done *done);
 /* Takes the outcome of DECIDE, and begins phase two. May free the deal. */
 void deal_ordered(struct conductor *self, struct deal *deal, const struct wire_message *result);
-/* Aborts the deal if it is in phase one. May free it. */
+/* Aborts the deal if it is in phase one, or is a reservation. May free it. */
 void deal_drop(struct conductor *self, struct deal *deal);
 /* Decodes all votes into `answers`, and returns their number. */
 size_t deal_answers(const struct deal *deal, struct parts_answer answers[PARTS_ANSWERS_MAX]);
@@ -234,12 +259,22 @@ void wait_note_answer(struct conductor *self, const struct rpc *rpc,
 void wait_ping(struct conductor *self, uint32_t partition);
 /* If the client is gone or the request is too old: answers BUSY, frees it, and returns true. */
 bool wait_end_overdue(struct conductor *self, struct txn_request *request);
+/* Pings the silent partitions among the owners. Returns true if there is one. */
+bool wait_ping_silent(struct conductor *self, const struct wire_partitions *owners);
 /* Returns true if a participant is silent, so that no attempt may begin. May free the request. */
 bool wait_for_silent(struct conductor *self, struct txn_request *request);
 /* Has wait_watch look at all transactions soon. */
 void wait_watch_soon(struct conductor *self);
 /* If it is time: aborts the transactions that should wait no longer, and withdraws their TRYs. */
 void wait_watch(struct conductor *self);
+
+/* --- conductor_reserve.c --- */
+/* Returns true if the request should wait, to become a member of a reservation. */
+bool reserve_holds_back(struct conductor *self, struct txn_request *request);
+/* Begins, advances and ends reservations. Call it after each event. */
+void reserve_pump(struct conductor *self);
+/* Call it once all deals are freed. */
+void reserve_free_all(struct conductor *self);
 
 /* --- conductor_look.c --- */
 /* Begins a read without locks. Returns false if there is no room for it. */

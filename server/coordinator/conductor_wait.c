@@ -60,7 +60,6 @@ static void abort_all_that_wait_for(struct conductor *self, uint32_t partition)
 void wait_note_ask(struct conductor *self, const struct rpc *rpc)
 {
     struct partition_health *health = &self->health[rpc->partition];
-    health->waiting += rpc->waits;
     if (!rpc->waits && health->open++ == 0)
         health->heard = self->now;
 }
@@ -70,8 +69,7 @@ void wait_note_answer(struct conductor *self, const struct rpc *rpc, const struc
 {
     struct partition_health *health = &self->health[rpc->partition];
     wire_time took = self->now - rpc->since;
-    assert(rpc->waits ? health->waiting > 0 : health->open > 0);
-    health->waiting -= rpc->waits;
+    assert(rpc->waits || health->open > 0);
     if (rpc->waits)
         return;
     health->timed_out = done->reason == CLIENT_REASON_TIMEOUT && is_silent(self, rpc->partition);
@@ -97,8 +95,7 @@ void wait_ping(struct conductor *self, uint32_t partition)
     wire_writer_free(&bytes);
 }
 
-/* Pings the silent partitions among the owners. Returns true if there is one. */
-static bool ping_silent_owners(struct conductor *self, const struct wire_partitions *owners)
+bool wait_ping_silent(struct conductor *self, const struct wire_partitions *owners)
 {
     bool found = false;
     size_t left = wire_partitions_count(owners);
@@ -116,7 +113,7 @@ static bool ping_silent_owners(struct conductor *self, const struct wire_partiti
 
 bool wait_for_silent(struct conductor *self, struct txn_request *request)
 {
-    if (!ping_silent_owners(self, &request->parts.all))
+    if (!wait_ping_silent(self, &request->parts.all))
         return false;
     if (self->now - request->since >= self->silence)
         give_up_silent(self, request);
@@ -133,7 +130,7 @@ bool wait_end_overdue(struct conductor *self, struct txn_request *request)
     bool is_abandoned = self->now - request->heard >= CLIENT_SILENCE + self->silence;
     if (!is_abandoned && self->now - request->since < CALL_TIME)
         return false;
-    self->abandoned += is_abandoned;
+    self->abandoned += is_abandoned && !request->is_reservation;
     answer_busy(self, request);
     return true;
 }
@@ -174,28 +171,6 @@ static void withdraw_tries(struct conductor *self, const struct deal *deal)
     }
 }
 
-/* Returns true if the deal should abort and retry. TRYs and the mover's COPYs share a session,
- * whose window stands still while a TRY waits in the lock queue. A deal stuck behind that TRY could
- * deadlock: the TRY may wait for a third deal, which waits for this one's locks. The waiting TRY
- * itself gives way to a move. */
-static bool has_to_give_way(const struct conductor *self, const struct deal *deal,
-                            const struct rpc *rpc)
-{
-    if (deal->phase != DEAL_TRIES)
-        return false;
-    if (!deal->patient)
-        return self->health[rpc->partition].waiting > 0;
-    return rpc->partition == self->partition && mover_is_held_up(self->mover);
-}
-
-static void give_way(struct conductor *self, struct deal *deal)
-{
-    self->busy++;
-    conductor_try_again(self, deal->request);
-    deal->request = NULL;
-    deal_drop(self, deal);
-}
-
 /* --- watching --------------------------------------------------------------------------------- */
 
 /* Checks the RPCs of a deal whose client still waits. A patient TRY may take long, so a ping tests
@@ -203,20 +178,16 @@ static void give_way(struct conductor *self, struct deal *deal)
 static void watch_parts(struct conductor *self, struct deal *deal)
 {
     bool late = false;
-    bool gives_way = false;
     for (size_t i = 0; i < deal->part_count && !late; i++) {
         const struct rpc *rpc = &deal->parts[i].rpc;
         if (!rpc->open || self->now - rpc->since < wait_timeout(self, rpc->partition))
             continue;
         late = !rpc->waits && is_silent(self, rpc->partition);
-        gives_way |= has_to_give_way(self, deal, rpc);
         if (rpc->waits)
             wait_ping(self, rpc->partition);
     }
     if (late)
         give_up_silent(self, deal->request);
-    else if (gives_way)
-        give_way(self, deal);
     else
         wait_watch_soon(self);
 }

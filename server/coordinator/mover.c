@@ -27,8 +27,7 @@ static void send_call(struct mover *self, struct mover_call *call, struct client
     ask->timeout = CALL_TIME + 8 * self->far;
     *call = (struct mover_call){.term = self->term, .op = op, .since = self->now};
     call->group = ask->of_partition ? ask->partition : WIRE_GROUP_MANAGERS;
-    call->id = caller_ask(self->caller, self->now, ask);
-    call->open = call->id != 0;
+    call->open = caller_ask(self->caller, self->now, ask) != 0;
     if (!call->open && call == &self->work)
         mover_rest(self, self->waits, MOVER_AGAIN);
 }
@@ -411,11 +410,6 @@ void mover_pump(struct mover *self, wire_time now)
         call_managers(self, WIRE_SHAPE_ERRAND, false);
     }
     check(self);
-}
-
-bool mover_is_held_up(const struct mover *self)
-{
-    return self->work.open && client_core_lacks_number(self->caller->core, self->work.id);
 }
 
 wire_time mover_deadline(const struct mover *self)

@@ -53,8 +53,6 @@ void mover_note_taking(struct mover *self, uint64_t id);
 bool mover_knows_empty(const struct mover *self, uint32_t partition, wire_time after);
 /* Takes an RPC that has ended. Returns false if it was not the mover's. */
 bool mover_hear(struct mover *self, wire_time now, const struct client_done *done);
-/* Returns true if its COPY waits for room in the window of the session with its own partition. */
-bool mover_is_held_up(const struct mover *self);
 /* Makes the calls that are due. */
 void mover_pump(struct mover *self, wire_time now);
 wire_time mover_deadline(const struct mover *self);

@@ -33,7 +33,6 @@ enum mover_wait {
 /* A call under way; its address is the call's context. */
 struct mover_call {
     bool open;       /* it is under way */
-    uint64_t id;     /* the caller's name for it */
     uint64_t term;   /* the mover's term when it was sent; a stale answer is dropped */
     uint32_t group;  /* where it went */
     unsigned op;     /* enum wire_kv_op, or enum wire_shape_op at the managers */

@@ -12,7 +12,23 @@ struct before {
     struct kv_found found; /* as the store has it */
     struct span value;     /* without its head; valid until the next use of the store */
     struct kv_head head;   /* its version and expiry */
+    uint64_t life;         /* a TTL that only begins when the prepared write commits; or 0 */
 };
+
+/* Only a member of a reservation gets past the lock of a prepared write. It sees that write. */
+static bool look_at_prepared(const struct kv_store *store, struct span key, struct before *before)
+{
+    struct kv_prepared_key change;
+    if (store->deals.kept_count == 0 || !kv_deals_last_change(&store->deals, key, &change))
+        return false;
+    if (change.life != 0)
+        change.head.expiry = kv_expiry_after(change.life, store->now_ms);
+    *before = (struct before){.key = key};
+    if (change.use == KV_USE_WRITES &&
+        (change.head.expiry == 0 || change.head.expiry > store->now_ms))
+        *before = (struct before){key, {.is_there = true}, change.value, change.head, change.life};
+    return true;
+}
 
 /* Reads a pair into *before, unless it is there already: the guard and the effect of a
  * compare-and-set share one search. */
@@ -20,9 +36,18 @@ static void look(struct kv_store *store, struct span key, struct before *before)
 {
     if (before->key.size > 0 && span_equal(before->key, key))
         return;
+    if (look_at_prepared(store, key, before))
+        return;
     *before = (struct before){.key = key, .found = kv_store_find(store, key, true)};
     if (before->found.is_there)
         before->value = kv_value_read(before->found.value, &before->head);
+}
+
+bool kv_check_has_expiry(struct kv_store *store, struct span key)
+{
+    struct before before = {0};
+    look(store, key, &before);
+    return before.head.expiry != 0;
 }
 
 /* --- guards ----------------------------------------------------------------------------------- */
@@ -132,6 +157,7 @@ static enum wire_check_outcome plan_effect(const struct wire_effect *effect,
         plan->writes = true;
         plan->head.version = version;
         plan->head.expiry = expiry_of(effect->life, before->head.expiry, now_ms);
+        plan->life = effect->life == WIRE_LIFE_KEEP ? before->life : effect->life;
     }
     if (effect->kind == WIRE_EFFECT_ADD) {
         outcome = add_up(effect, before, &plan->sum);
@@ -191,13 +217,13 @@ enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
                            struct kv_plan *plan)
 {
-    struct span value = effect->value;
     if (effect->kind == WIRE_EFFECT_LIVE) {
-        kv_store_get(store, effect->key, &value);
-        return kv_value_of(value);
+        struct before before = {0};
+        look(store, effect->key, &before);
+        return before.value;
     }
     if (effect->kind != WIRE_EFFECT_ADD)
-        return value;
+        return effect->value;
     snprintf(plan->text, sizeof plan->text, "%" PRId64, plan->sum);
     return span_text(plan->text);
 }

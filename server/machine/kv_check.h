@@ -10,10 +10,11 @@
 
 /* The planned write of an effect. It is applied once all effects are known to succeed. */
 struct kv_plan {
-    struct kv_found found;      /* the pair before; its value is no longer valid */
-    bool writes;                /* the pair exists afterwards */
-    struct kv_head head;        /* its version and expiry then */
-    int64_t sum;                /* of ADD */
+    struct kv_found found; /* the pair before; its value is no longer valid */
+    bool writes;           /* the pair exists afterwards */
+    struct kv_head head;   /* its version and expiry then */
+    uint64_t life; /* the TTL from which that expiry follows, if it is not fixed yet; else 0 */
+    int64_t sum;   /* of ADD */
     char text[KV_NUMBER_BYTES]; /* the same in decimal, once it was asked for */
 };
 
@@ -36,6 +37,8 @@ void kv_check_room_free(struct kv_check_room *room);
 
 /* --- its steps, for transactions (server/machine/kv_deal.h) ----------------------------------- */
 
+/* Returns true if the pair is there, and has an expiry. */
+bool kv_check_has_expiry(struct kv_store *store, struct span key);
 /* Returns the index of the first guard that fails, or the number of guards. */
 size_t kv_check_broken(struct kv_store *store, const struct wire_check *check);
 /* Appends an item for each guard; that of the broken one has the value. */

@@ -1,25 +1,27 @@
 #include "server/machine/kv_deal.h"
 
+#include "server/machine/kv_locks.h"
 #include "server/machine/kv_range.h"
 #include "server/machine/kv_turn.h"
 #include "smr/machine.h"
 #include "smr/applier/session.h"
 #include "wire/kv/kv.h"
 
+static bool blocks(struct kv_store *store, const struct wire_check *check, struct kv_member *member)
+{
+    return store->deals.kept_count != 0 &&
+           (kv_locks_block_keys(store, check, member) || kv_ranges_are_blocked(store, check));
+}
+
 bool kv_deal_blocks(struct kv_store *store, const struct wire_check *check)
 {
-    const struct kv_deals *deals = &store->deals;
-    bool blocks = false;
-    if (deals->kept_count == 0)
-        return false;
-    for (size_t i = 0; i < check->guard_count && !blocks; i++)
-        blocks = check->guards[i].kind != WIRE_GUARD_RANGE &&
-                 kv_deals_keep(deals, check->guards[i].key, false);
-    for (size_t i = 0; i < check->effect_count && !blocks; i++)
-        blocks = check->effects[i].kind != WIRE_EFFECT_SCAN &&
-                 kv_deals_keep(deals, check->effects[i].key,
-                               wire_effect_changes(check->effects[i].kind));
-    return blocks || kv_ranges_are_blocked(store, check);
+    return blocks(store, check, &(struct kv_member){0});
+}
+
+static struct kv_member member_of(const struct kv_deals *deals, const struct wire_deal *reservation)
+{
+    return (struct kv_member){
+        .reservation = reservation->number == 0 ? NULL : kv_deals_find(deals, reservation)};
 }
 
 static void answer_found(enum wire_kv_op op, bool found, struct wire_writer *answer)
@@ -34,12 +36,9 @@ static bool is_fenced(const struct kv_deals *deals, const struct wire_deal *deal
 
 /* --- TRY: prepare ----------------------------------------------------------------------------- */
 
-/* A pair with a TTL is locked exclusively, so that no reader finds it expired before the commit. */
 static enum kv_use use_of_read(struct kv_store *store, struct span key)
 {
-    struct span stored;
-    kv_store_get(store, key, &stored);
-    return kv_value_expiry(stored) == 0 ? KV_USE_READS : KV_USE_HOLDS;
+    return kv_check_has_expiry(store, key) ? KV_USE_HOLDS : KV_USE_READS;
 }
 
 static struct kv_prepared_key use_of_effect(const struct kv_dealing *self, size_t index)
@@ -53,8 +52,8 @@ static struct kv_prepared_key use_of_effect(const struct kv_dealing *self, size_
         key.use = KV_USE_WRITES;
         key.value = kv_check_value(self->store, effect, plan);
         key.head.version = plan->head.version;
-        key.head.expiry = effect->life == WIRE_LIFE_KEEP ? plan->head.expiry : 0;
-        key.life = effect->life == WIRE_LIFE_KEEP ? 0 : effect->life;
+        key.head.expiry = plan->life == 0 ? plan->head.expiry : 0;
+        key.life = plan->life;
     }
     return key;
 }
@@ -102,6 +101,38 @@ static bool judge_part(const struct kv_dealing *self)
     return outcome == WIRE_CHECK_HELD;
 }
 
+/* Returns the locks of a reservation, encoded in room->stored. Fills in room->checked. */
+static struct span reserve_keys(const struct kv_dealing *self)
+{
+    struct wire_writer *keys = &self->room->stored;
+    wire_writer_clear(keys);
+    for (size_t i = 0; i < self->part->effect_count; i++) {
+        const struct wire_effect *effect = &self->part->effects[i];
+        enum kv_use use = wire_effect_changes(effect->kind) ? KV_USE_RESERVES : KV_USE_READS;
+        if (effect->kind != WIRE_EFFECT_SCAN)
+            kv_prepared_add(&(struct kv_prepared_key){.use = use, .key = effect->key}, keys);
+    }
+    wire_checked_begin(&self->room->checked, WIRE_CHECK_HELD, 0, 0);
+    return wire_writer_span(keys);
+}
+
+/* Votes on a part that no lock blocks, and prepares it if the vote is yes. */
+static enum wire_tried vote(const struct kv_dealing *self, const struct wire_try *try)
+{
+    struct kv_store *store = self->store;
+    if (!wire_try_reserves(try) && !judge_part(self))
+        return WIRE_TRIED_NO;
+    struct span keys = wire_try_reserves(try) ? reserve_keys(self) : settle_keys(self);
+    bool has_room = keys.size > 0 && kv_deals_have_room(&store->deals, keys.size, store->features);
+    if (has_room)
+        kv_deals_put(&store->deals, &try->deal, store->now_ms, keys);
+    if (keys.size > WIRE_RESULT_BYTES_MAX) /* the scratch buffer would stay so large */
+        wire_writer_free(&self->room->stored);
+    return has_room ? WIRE_TRIED_YES : WIRE_TRIED_BUSY;
+}
+
+/* A member skips the lock queue, since its reservation has waited there. A reservation waits for no
+ * stuck lock, since most of its members may not need that key. */
 enum wire_status kv_deal_try(const struct kv_dealing *self, struct span body,
                              struct wire_writer *answer)
 {
@@ -111,25 +142,19 @@ enum wire_status kv_deal_try(const struct kv_dealing *self, struct span body,
         return WIRE_STATUS_MALFORMED;
     wire_writer_clear(&self->room->checked);
     const struct wire_kv_call call = {.op = WIRE_KV_TRY, .value = body};
+    const struct wire_deal reservation = {try.deal.home, try.deal.reign, try.reservation};
+    struct kv_member member = member_of(&self->store->deals, &reservation);
     bool is_refused = is_fenced(&self->store->deals, &try.deal) ||
-                      (try.patient && kv_turn_is_withdrawn(self->store, &call));
-    if (!is_refused && !self->is_held && !kv_deal_blocks(self->store, self->part) &&
-        !kv_turn_is_behind(self->store, &call, self->part)) {
-        said = judge_part(self) ? WIRE_TRIED_YES : WIRE_TRIED_NO;
-        struct span keys = said == WIRE_TRIED_YES ? settle_keys(self) : span_of(NULL, 0);
-        if (said == WIRE_TRIED_YES &&
-            !kv_deals_have_room(&self->store->deals, keys.size, self->store->features))
-            said = WIRE_TRIED_BUSY;
-        else if (said == WIRE_TRIED_YES)
-            kv_deals_put(&self->store->deals, &try.deal, self->store->now_ms, keys);
-        if (keys.size > WIRE_RESULT_BYTES_MAX) /* the scratch buffer would stay so large */
-            wire_writer_free(&self->room->stored);
-    }
+                      (try.patient && kv_turn_is_withdrawn(self->store, &call)) ||
+                      (wire_try_reserves(&try) && kv_turn_is_stuck(self->store, &call, self->part));
+    if (!is_refused && !self->is_held && !blocks(self->store, self->part, &member) &&
+        (member.reservation != NULL || !kv_turn_is_behind(self->store, &call, self->part)))
+        said = vote(self, &try);
     if (said == WIRE_TRIED_BUSY && try.patient && !is_refused)
         return SMR_NOT_NOW;
     bool busy = said == WIRE_TRIED_BUSY;
     wire_tried_encode(said, busy ? span_of(NULL, 0) : wire_writer_span(&self->room->checked),
-                      answer);
+                      member.dependencies, answer);
     return WIRE_STATUS_OK;
 }
 
@@ -224,10 +249,17 @@ enum wire_status kv_deal_decide(const struct kv_dealing *self, struct span body,
         return WIRE_STATUS_MALFORMED;
     if (decide.reign != self->store->deals.reign)
         return WIRE_STATUS_NOT_LEADER;
+    const struct wire_deal reservation = {self->partition, decide.reign, decide.reservation};
+    struct kv_member member = member_of(&self->store->deals, &reservation);
     if (self->is_held || self->store->deals.open_count == WIRE_DEALS_OPEN_MAX ||
-        kv_deal_blocks(self->store, self->part))
+        blocks(self->store, self->part, &member) || member.dependencies.of_all != 0)
         return WIRE_STATUS_BUSY;
-    struct verdict verdict = answer_client(self, &decide, judge_own(self, &decide), answer);
+    struct verdict verdict = judge_own(self, &decide);
+    uint64_t needed = verdict.outcome == WIRE_CHECK_NOT_HELD ? decide.dependencies.of_guards
+                                                             : decide.dependencies.of_all;
+    if (needed != 0 && (needed & ~kv_deals_open_members(&self->store->deals, &reservation)) != 0)
+        return WIRE_STATUS_BUSY; /* its votes rest on a member that has not committed */
+    verdict = answer_client(self, &decide, verdict, answer);
     if (verdict.outcome != WIRE_CHECK_HELD)
         return WIRE_STATUS_OK;
     struct wire_deal deal = {
@@ -242,7 +274,7 @@ enum wire_status kv_deal_decide(const struct kv_dealing *self, struct span body,
 static void write_key(struct kv_store *store, struct kv_prepared_key *key, struct wire_writer *room)
 {
     struct span stored = span_of(NULL, 0);
-    if (key->use != KV_USE_WRITES && key->use != KV_USE_REMOVES)
+    if (!kv_prepared_changes(key))
         return;
     if (key->life != 0)
         key->head.expiry = kv_expiry_after(key->life, store->now_ms);
@@ -260,6 +292,8 @@ void kv_deal_write_part(struct kv_store *store, const struct kv_prepared *prepar
         write_key(store, &key, room);
 }
 
+/* A member's END may overtake those of members that it depends on. They have committed, so their
+ * writes go first. */
 void kv_deal_end(const struct kv_dealing *self, struct span body, struct wire_writer *answer)
 {
     struct wire_deal deal;
@@ -269,6 +303,11 @@ void kv_deal_end(const struct kv_dealing *self, struct span body, struct wire_wr
     answer_found(WIRE_KV_END, prepared != NULL, answer);
     if (prepared == NULL)
         return;
+    for (struct kv_prepared *first;
+         yes && (first = kv_deals_first_to_commit(&self->store->deals, prepared)) != NULL;) {
+        kv_deal_write_part(self->store, first, &self->room->stored);
+        kv_deals_end(&self->store->deals, first);
+    }
     if (yes)
         kv_deal_write_part(self->store, prepared, &self->room->stored);
     kv_deals_end(&self->store->deals, prepared);

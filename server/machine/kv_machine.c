@@ -5,6 +5,7 @@
 #include "server/machine/kv_deal.h"
 #include "server/machine/kv_fill.h"
 #include "server/machine/kv_frees.h"
+#include "server/machine/kv_locks.h"
 #include "server/machine/kv_move.h"
 #include "server/machine/kv_news.h"
 #include "server/machine/kv_page.h"
@@ -105,7 +106,7 @@ static bool is_blocked(struct kv_machine *self, const struct wire_kv_call *call)
     if (deals->kept_count == 0)
         return false;
     if (wire_kv_has_one_key(call->op))
-        return kv_deals_keep(deals, call->key, !wire_kv_is_read(call->op));
+        return kv_locks_block_key(&self->store, call->key, !wire_kv_is_read(call->op));
     if (call->op == WIRE_KV_CHECK && kv_check_renews(&self->store, &self->check))
         return kv_deals_will_change(deals, call->key);
     return wire_kv_has_check(call->op) ? kv_deal_blocks(&self->store, &self->check) : call->op == WIRE_KV_FILL;
@@ -157,7 +158,7 @@ static enum wire_status run_scan(struct kv_machine *self, const struct request *
     struct page page = {.call = call, .pairs = &self->pairs};
     wire_writer_clear(&self->pairs);
     if (self->store.deals.kept_count != 0)
-        page.stops = kv_deals_seek(&self->store.deals, &bounds, &page.stop);
+        page.stops = kv_locks_seek(&self->store, &bounds, &page.stop);
     if (!self->store.share.owns_none) /* else it would pass over all copies */
         kv_store_scan(&self->store, &bounds, take_pair, &page);
     if (page.stops && page.count == 0)
@@ -375,6 +376,8 @@ static uint64_t wanted_features(const struct wire_kv_call *call, const struct wi
     size_t bytes = WIRE_COMMAND_BYTES_MAX;
     if (call->op == WIRE_KV_CHECK && wire_check_is_renewal(part))
         return WIRE_FEATURE_RENEWALS;
+    if (call->has_reservation)
+        return WIRE_FEATURE_HOT_KEYS;
     for (size_t i = 0; call->op == WIRE_KV_TRY && i < part->effect_count; i++)
         bytes += part->effects[i].kind == WIRE_EFFECT_LIVE ? WIRE_VALUE_BYTES_MAX : 0;
     if (call->op == WIRE_KV_TRY && call->needs_ranges)
@@ -430,6 +433,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
         wire_kv_call_decode_with(body, &request.call, &machine->check) != WIRE_OK || request.call.op == WIRE_KV_WATCH)
         return WIRE_STATUS_MALFORMED;
     if (request.call.needs_ranges && (moment->features & WIRE_FEATURE_RANGES) == 0)
+        return WIRE_STATUS_MALFORMED;
+    if (request.call.has_reservation && (moment->features & WIRE_FEATURE_HOT_KEYS) == 0)
         return WIRE_STATUS_MALFORMED;
     if (machine->store.share.now.phase == WIRE_PHASE_OFFERS)
         kv_move_tend(&machine->store);

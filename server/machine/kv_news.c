@@ -20,8 +20,7 @@ bool kv_news_await_deal(const struct kv_store *store, struct wire_topic topic, u
     {
         struct wire_reader keys = wire_reader_of(prepared->keys);
         while (prepared->since_ms <= time_ms && kv_prepared_next(&keys, &key))
-            if ((key.use == KV_USE_WRITES || key.use == KV_USE_REMOVES) &&
-                wire_topic_has(topic, key.key))
+            if (kv_prepared_changes(&key) && wire_topic_has(topic, key.key))
                 return true;
     }
     return false;

@@ -1,5 +1,7 @@
 #include "server/machine/kv_range.h"
 
+#include "server/machine/kv_locks.h"
+
 enum { PAIR_WEIGHT = 1024 }; /* to find and hash a pair takes as long as to read so many bytes */
 
 static struct wire_range_pair pair_of(struct span key, struct span stored)
@@ -124,10 +126,10 @@ bool kv_ranges_are_blocked(struct kv_store *store, const struct wire_check *chec
     struct span key;
     bool may_be = false, is_blocked = false;
     for (size_t i = 0; !may_be && wire_check_next_range(check, &i, &range);)
-        may_be = kv_deals_seek(&store->deals, &range.bounds, &key);
+        may_be = kv_locks_seek(store, &range.bounds, &key);
     struct coverage covered = {0};
     while (may_be && !is_blocked && next_covered(store, check, &covered))
-        is_blocked = kv_deals_seek(&store->deals, &covered.bounds, &key);
+        is_blocked = kv_locks_seek(store, &covered.bounds, &key);
     wire_writer_free(&covered.page);
     return is_blocked;
 }

@@ -123,13 +123,10 @@ bool kv_turn_is_withdrawn(const struct kv_store *store, const struct wire_kv_cal
     return own != NULL && own->request.count == 0;
 }
 
-/* Clients repeat a read each second. Behind a stuck lock, these repeats would fill the log. */
-static bool is_stuck_read(const struct kv_store *store, const struct wire_kv_call *call,
-                          const struct wire_check *check)
+bool kv_turn_is_stuck(const struct kv_store *store, const struct wire_kv_call *call,
+                      const struct wire_check *check)
 {
     struct kv_lock_request request;
-    if (!wire_kv_is_read(call->op))
-        return false;
     request_of(call, check, &request);
     return is_stuck(store, &request);
 }
@@ -138,8 +135,11 @@ bool kv_turn_waits(const struct kv_store *store, const struct wire_kv_call *call
                    const struct wire_check *check, bool is_blocked)
 {
     const struct kv_lock_queue *queue = &store->deals.lock_queue;
-    if (!takes_a_place(call) || (is_blocked && is_stuck_read(store, call, check)))
+    if (!takes_a_place(call))
         return is_blocked;
+    /* Clients repeat a read each second. Behind a stuck lock, these repeats would fill the log. */
+    if (is_blocked && wire_kv_is_read(call->op) && kv_turn_is_stuck(store, call, check))
+        return true;
     const struct kv_waiter *own = kv_lock_queue_find(queue, kv_turn_id(call));
     bool needs_place = own == NULL ? queue->count < WIRE_DEALS_LINE_MAX
                                    : store->now_ms >= own->asked_ms + KV_LOCK_QUEUE_RENEW_MS;

@@ -17,6 +17,9 @@ bool kv_turn_is_withdrawn(const struct kv_store *store, const struct wire_kv_cal
  * than WIRE_DEAL_STUCK_MS holds up no TRY, or one dead partition would block more and more keys. */
 bool kv_turn_is_behind(const struct kv_store *store, const struct wire_kv_call *call,
                        const struct wire_check *check);
+/* Returns true if the call waits for such an old lock. */
+bool kv_turn_is_stuck(const struct kv_store *store, const struct wire_kv_call *call,
+                      const struct wire_check *check);
 /* Call after each command. The command joins the queue if it was told "not now", else leaves it. */
 void kv_turn_note(struct kv_store *store, const struct wire_kv_call *call,
                   const struct wire_check *check, enum wire_status status);

@@ -11,12 +11,13 @@ enum { KEY_VALUES = 6, PREPARED_VALUES = 5, SHOWN_KEY_BYTES = 24 };
 
 /* An entry of the lock table: the locks on one key. */
 struct kv_prepared_use {
-    RB_ENTRY(kv_prepared_use) link; /* in kv_deals.uses */
-    struct span key;                /* points into bytes */
-    size_t uses;                    /* locks, one for each guard and effect */
-    size_t alone;                   /* how many of them are exclusive */
-    size_t writes;                  /* how many of those change the pair */
-    uint8_t bytes[];                /* the key */
+    RB_ENTRY(kv_prepared_use) link;        /* in kv_deals.uses */
+    struct span key;                       /* points into bytes */
+    size_t uses;                           /* locks, one for each guard and effect */
+    size_t alone;                          /* how many of them are exclusive */
+    size_t writes;                         /* how many of those change the pair */
+    const struct kv_prepared *reservation; /* of the key, or NULL */
+    uint8_t bytes[];                       /* the key */
 };
 
 static int use_compare(const struct kv_prepared_use *a, const struct kv_prepared_use *b)
@@ -65,20 +66,25 @@ bool kv_deals_name_key(const struct kv_deals *self, struct span key)
     return find_use(self, key) != NULL;
 }
 
-bool kv_deals_seek(const struct kv_deals *self, const struct wire_bounds *bounds, struct span *key)
+const struct kv_prepared *kv_deals_reservation(const struct kv_deals *self, struct span key)
 {
-    struct kv_prepared_use probe = {.key = bounds->from};
+    const struct kv_prepared_use *use = find_use(self, key);
+    return use == NULL ? NULL : use->reservation;
+}
+
+bool kv_deals_seek(const struct kv_deals *self, struct span *key, bool is_behind, struct span last)
+{
+    struct kv_prepared_use probe = {.key = *key};
     struct kv_prepared_use *use =
         RB_NFIND(kv_prepared_uses, (struct kv_prepared_uses *)&self->uses, &probe);
-    bool found = false;
-    for (; use != NULL && span_compare(use->key, bounds->to) <= 0 && (!found || bounds->reverse);
+    for (; use != NULL && span_compare(use->key, last) <= 0;
          use = RB_NEXT(kv_prepared_uses, NULL, use)) {
-        if (use->alone == 0 || !wire_bounds_have(bounds, use->key))
+        if (use->alone == 0 || (is_behind && span_equal(use->key, *key)))
             continue;
         *key = use->key;
-        found = true;
+        return true;
     }
-    return found;
+    return false;
 }
 
 static void add_range(struct kv_deals *self, const struct kv_prepared_key *key)
@@ -96,7 +102,8 @@ static void drop_range(struct kv_deals *self, const struct kv_prepared_key *key)
     self->ranges[at] = self->ranges[--self->range_count];
 }
 
-static void add_use(struct kv_deals *self, const struct kv_prepared_key *key)
+static void add_use(struct kv_deals *self, const struct kv_prepared *part,
+                    const struct kv_prepared_key *key)
 {
     struct kv_prepared_use *use = find_use(self, key->key);
     if (use == NULL) {
@@ -105,9 +112,11 @@ static void add_use(struct kv_deals *self, const struct kv_prepared_key *key)
         use->key = span_of(use->bytes, key->key.size);
         RB_INSERT(kv_prepared_uses, &self->uses, use);
     }
+    if (key->use == KV_USE_RESERVES)
+        use->reservation = part;
     use->uses++;
     use->alone += key->use != KV_USE_READS;
-    use->writes += key->use > KV_USE_HOLDS;
+    use->writes += kv_prepared_changes(key);
 }
 
 static void drop_use(struct kv_deals *self, const struct kv_prepared_key *key)
@@ -115,7 +124,9 @@ static void drop_use(struct kv_deals *self, const struct kv_prepared_key *key)
     struct kv_prepared_use *use = find_use(self, key->key);
     assert(use != NULL && use->uses > 0);
     use->alone -= key->use != KV_USE_READS;
-    use->writes -= key->use > KV_USE_HOLDS;
+    use->writes -= kv_prepared_changes(key);
+    if (key->use == KV_USE_RESERVES)
+        use->reservation = NULL;
     if (--use->uses > 0)
         return;
     RB_REMOVE(kv_prepared_uses, &self->uses, use);
@@ -170,8 +181,64 @@ void kv_deals_put(struct kv_deals *self, const struct wire_deal *deal, uint64_t 
     self->kept_count++;
     self->kept_bytes += keys.size;
     struct wire_reader in = wire_reader_of(part->keys);
-    while (kv_prepared_next(&in, &key))
-        (kv_prepared_is_range(&key) ? add_range : add_use)(self, &key);
+    while (kv_prepared_next(&in, &key)) {
+        if (kv_prepared_is_range(&key))
+            add_range(self, &key);
+        else
+            add_use(self, part, &key);
+    }
+}
+
+/* Searches from `part` towards the oldest one. */
+static struct kv_prepared *find_last(struct kv_prepared *part, struct span key, bool must_change,
+                                     struct kv_prepared_key *found)
+{
+    for (; part != NULL; part = TAILQ_PREV(part, kv_prepared_list, link)) {
+        struct wire_reader in = wire_reader_of(part->keys);
+        while (kv_prepared_next(&in, found))
+            if (span_equal(found->key, key) && !kv_prepared_is_range(found) &&
+                (!must_change || kv_prepared_changes(found)))
+                return part;
+    }
+    return NULL;
+}
+
+const struct kv_prepared *kv_deals_last_locker(const struct kv_deals *self, struct span key)
+{
+    return find_last(TAILQ_LAST(&self->kept, kv_prepared_list), key, false,
+                     &(struct kv_prepared_key){0});
+}
+
+bool kv_deals_last_change(const struct kv_deals *self, struct span key,
+                          struct kv_prepared_key *change)
+{
+    return kv_deals_will_change(self, key) &&
+           find_last(TAILQ_LAST(&self->kept, kv_prepared_list), key, true, change) != NULL;
+}
+
+static struct kv_prepared *find_earlier_writer(const struct kv_deals *self,
+                                               const struct kv_prepared *part)
+{
+    struct wire_reader keys = wire_reader_of(part->keys);
+    struct kv_prepared_key key, change;
+    struct kv_prepared *earlier = NULL;
+    while (earlier == NULL && kv_prepared_next(&keys, &key)) {
+        const struct kv_prepared_use *use =
+            kv_prepared_changes(&key) ? find_use(self, key.key) : NULL;
+        if (use != NULL && use->writes > 1)
+            earlier = find_last(TAILQ_PREV(part, kv_prepared_list, link), key.key, true, &change);
+    }
+    return earlier;
+}
+
+struct kv_prepared *kv_deals_first_to_commit(const struct kv_deals *self,
+                                             const struct kv_prepared *part)
+{
+    struct kv_prepared *first = NULL;
+    for (struct kv_prepared *at = find_earlier_writer(self, part); at != NULL;
+         at = find_earlier_writer(self, at))
+        first = at;
+    return first;
 }
 
 struct kv_prepared *kv_deals_find(const struct kv_deals *self, const struct wire_deal *deal)
@@ -225,6 +292,19 @@ void kv_deals_open(struct kv_deals *self, const struct wire_deal *deal,
 bool kv_deals_is_open(const struct kv_deals *self, uint64_t reign, uint64_t number)
 {
     return find_open(self, reign, number) != NULL;
+}
+
+uint64_t kv_deals_open_members(const struct kv_deals *self, const struct wire_deal *reservation)
+{
+    const struct kv_open *open;
+    uint64_t members = 0;
+    TAILQ_FOREACH(open, &self->open, link)
+    {
+        uint64_t index = open->deal.number - reservation->number;
+        if (open->deal.reign == reservation->reign && index <= WIRE_MEMBERS_MAX)
+            members |= UINT64_C(1) << index;
+    }
+    return members;
 }
 
 bool kv_deals_forget(struct kv_deals *self, uint64_t reign, uint64_t number)

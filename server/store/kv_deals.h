@@ -14,11 +14,14 @@
  *   - A part stays prepared from its TRY to its END. No timeout releases it: only the home knows
  *     the decision.
  *   - A key that a transaction changes is locked exclusively: no other call reads or changes it
- *     before END. A key that it only reads gets a shared lock, unless the pair has an expiry. Then
- *     the lock is exclusive, too, or a reader might find the pair expired before the commit of a
- *     transaction that found it present. A renewal passes such a lock while the pair is there.
+ *     before END. A key that it only reads gets a shared lock. If the pair expires meanwhile, that
+ *     lock becomes exclusive, or a reader might find the pair gone before the commit of a
+ *     transaction that found it present. Without the feature HOT_KEYS it is exclusive from the
+ *     start. A renewal passes such a lock while the pair is there.
  *   - A range that a transaction reads gets a shared lock, which also covers the keys that do not
- *     exist. Its pairs with an expiry get the exclusive lock of the rule above.
+ *     exist. Its pairs with an expiry get the lock of the rule above.
+ *   - A reserved key is locked against all but the reservation's members. Their parts see each
+ *     other's writes, and take effect, in the order of `kept`.
  *   - TRY fixes what END writes: values, sums and versions. Only a TTL counts from END.
  *   - A transaction leaves `open` only when all participants have ended it. A participant that
  *     asked for the decision after that would take it for aborted.
@@ -36,10 +39,11 @@
 
 /* How a transaction locks a key, and what its commit does to the pair. */
 enum kv_use {
-    KV_USE_READS,   /* shared lock; only read */
-    KV_USE_HOLDS,   /* exclusive lock; only read */
-    KV_USE_REMOVES, /* exclusive lock; the commit removes the pair */
-    KV_USE_WRITES,  /* exclusive lock; the commit writes the pair */
+    KV_USE_READS,    /* shared lock; only read */
+    KV_USE_HOLDS,    /* only read; the pair has an expiry, and then the lock is exclusive */
+    KV_USE_REMOVES,  /* exclusive lock; the commit removes the pair */
+    KV_USE_WRITES,   /* exclusive lock; the commit writes the pair */
+    KV_USE_RESERVES, /* exclusive lock, which the members of this reservation pass */
     KV_USES
 };
 
@@ -50,6 +54,11 @@ struct kv_prepared_key {
     struct kv_head head; /* of WRITES: the version, and an expiry that is fixed already */
     uint64_t life;       /* of WRITES: TTL in milliseconds, from END on; 0: head.expiry counts */
 };
+
+static inline bool kv_prepared_changes(const struct kv_prepared_key *key)
+{
+    return key->use == KV_USE_REMOVES || key->use == KV_USE_WRITES;
+}
 
 static inline bool kv_prepared_is_range(const struct kv_prepared_key *key)
 {
@@ -77,13 +86,13 @@ RB_HEAD(kv_prepared_uses, kv_prepared_use);
 
 /* Initialise with kv_deals_init. */
 struct kv_deals {
-    uint64_t reign;                 /* coordinator's epoch; 0: no leader has begun one */
-    TAILQ_HEAD(, kv_open) open;     /* committed here, not ended everywhere */
-    size_t open_count;              /* how many */
-    TAILQ_HEAD(, kv_prepared) kept; /* prepared parts */
-    size_t kept_count;              /* how many */
-    size_t kept_bytes;              /* of their keys and values */
-    struct kv_prepared_uses uses;   /* the lock table, by key */
+    uint64_t reign;             /* coordinator's epoch; 0: no leader has begun one */
+    TAILQ_HEAD(, kv_open) open; /* committed here, not ended everywhere */
+    size_t open_count;          /* how many */
+    TAILQ_HEAD(kv_prepared_list, kv_prepared) kept; /* prepared parts */
+    size_t kept_count;                              /* how many */
+    size_t kept_bytes;                              /* of their keys and values */
+    struct kv_prepared_uses uses;                   /* the lock table, by key */
     struct wire_bounds *ranges; /* the locks on ranges, in no order; they point into the parts */
     size_t range_count;         /* how many */
     struct kv_lock_queue lock_queue; /* commands that wait for locks */
@@ -97,8 +106,8 @@ void kv_deals_init(struct kv_deals *self);
 /* Empties the state, but leaves `turns` as it is. */
 void kv_deals_clear(struct kv_deals *self);
 
-/* Returns true if a lock on the key blocks a call. changes: the call writes the key; else it only
- * reads it. */
+/* Returns true if a lock on the key may block a call; server/machine/kv_locks.h has the exceptions.
+ * changes: the call writes the key; else it only reads it. */
 bool kv_deals_is_kept(const struct kv_deals *self, struct span key, bool changes);
 static inline bool kv_deals_keep(const struct kv_deals *self, struct span key, bool changes)
 {
@@ -106,10 +115,22 @@ static inline bool kv_deals_keep(const struct kv_deals *self, struct span key, b
 }
 /* Returns true if a prepared part writes or removes the key. */
 bool kv_deals_will_change(const struct kv_deals *self, struct span key);
+/* Returns the reservation of the key, or NULL. */
+const struct kv_prepared *kv_deals_reservation(const struct kv_deals *self, struct span key);
+/* Returns the newest part that has a lock of its own on the key, or NULL. */
+const struct kv_prepared *kv_deals_last_locker(const struct kv_deals *self, struct span key);
+/* Finds the newest prepared change of the key. Returns false if there is none. */
+bool kv_deals_last_change(const struct kv_deals *self, struct span key,
+                          struct kv_prepared_key *change);
+/* Returns an older part whose writes must precede those of `part`, and need follow no others. Returns
+ * NULL if there is none. */
+struct kv_prepared *kv_deals_first_to_commit(const struct kv_deals *self,
+                                             const struct kv_prepared *part);
 /* Returns true if the key has a lock of its own, and not just one of a range around it. */
 bool kv_deals_name_key(const struct kv_deals *self, struct span key);
-/* Finds the first exclusively locked key that a scan meets. Returns false if there is none. */
-bool kv_deals_seek(const struct kv_deals *self, const struct wire_bounds *bounds, struct span *key);
+/* Finds the lowest key from *key on, or behind it, whose lock may block a read. Returns false if
+ * there is none up to `last`. */
+bool kv_deals_seek(const struct kv_deals *self, struct span *key, bool is_behind, struct span last);
 
 /* --- prepared parts --------------------------------------------------------------------------- */
 
@@ -133,6 +154,8 @@ void kv_deals_end(struct kv_deals *self, struct kv_prepared *part);
 void kv_deals_open(struct kv_deals *self, const struct wire_deal *deal,
                    const struct wire_partitions *partitions);
 bool kv_deals_is_open(const struct kv_deals *self, uint64_t reign, uint64_t number);
+/* Returns a bit for each member of the reservation that is in `open`. */
+uint64_t kv_deals_open_members(const struct kv_deals *self, const struct wire_deal *reservation);
 /* Removes a transaction from `open`. Returns true if it was there. */
 bool kv_deals_forget(struct kv_deals *self, uint64_t reign, uint64_t number);
 

@@ -68,6 +68,14 @@ bool kv_lock_requests_collide(const struct kv_lock_request *a, const struct kv_l
     return false;
 }
 
+bool kv_lock_request_covers(const struct kv_lock_request *a, const struct kv_lock_request *b)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < a->count && found < b->count; i++)
+        found += a->keys[i] == b->keys[found] || a->keys[i] == (b->keys[found] | 1);
+    return found == b->count;
+}
+
 void kv_lock_queue_init(struct kv_lock_queue *self)
 {
     *self = (struct kv_lock_queue){0};

@@ -68,6 +68,8 @@ void kv_lock_request_add_range(struct kv_lock_request *self, struct kv_interval 
                                bool changes);
 /* Returns true if the requests may share a key that at least one of them writes. */
 bool kv_lock_requests_collide(const struct kv_lock_request *a, const struct kv_lock_request *b);
+/* Returns true if `a` has each key of `b`, and writes those that `b` writes. Ranges do not count. */
+bool kv_lock_request_covers(const struct kv_lock_request *a, const struct kv_lock_request *b);
 
 void kv_lock_queue_init(struct kv_lock_queue *self);
 void kv_lock_queue_clear(struct kv_lock_queue *self);

@@ -48,7 +48,7 @@ bool api_means_us(const struct api *self, const struct wire_message *m)
 static bool fits_batch(const struct wire_message *m)
 {
     return m->request.kind < WIRE_CALL_KINDS && m->request.number <= WIRE_CALL_NUMBER_MAX &&
-           m->request.lowest <= WIRE_CALL_NUMBER_MAX &&
+           wire_lowest_of(m->request.lowest) <= WIRE_CALL_NUMBER_MAX &&
            m->payload->size <= WIRE_LARGE_COMMAND_BYTES_MAX;
 }
 
@@ -80,6 +80,8 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_NOT_LEADER; /* also from the leader: the reply's header names it */
     if (!fits_batch(m) || !body_fits(request))
         return WIRE_STATUS_MALFORMED;
+    if (wire_gap_of(m->request.lowest) != 0 && request->reach != SMR_REACH_OWN)
+        return WIRE_STATUS_MALFORMED; /* it might lock keys that its predecessor needs */
     if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
     bool here = self->leading || (m->client.hedge != 0 && request->reach != SMR_REACH_OTHERS) ||
@@ -106,6 +108,10 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
     bool pauses = m->request.kind == WIRE_CALL_PAUSE || m->request.kind == WIRE_CALL_RESUME;
     uint64_t needs = pauses ? WIRE_FEATURE_BACKUP : request->traits.needs;
     needs |= smr_quest_want(&self->quest, now, request->traits.wants, out);
+    if (wire_gap_of(m->request.lowest) != 0 && (self->quest.used & WIRE_FEATURE_HOT_KEYS) == 0) {
+        smr_quest_want(&self->quest, now, self->machine->features & WIRE_FEATURE_HOT_KEYS, out);
+        return WIRE_STATUS_MALFORMED; /* the client sends it again after its predecessor */
+    }
     bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
     enum wire_status status = is_order ? smr_quest_judge_order(&self->quest, now, needs, out)
                                        : smr_quest_judge(&self->quest, now, needs, out);
@@ -173,7 +179,8 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
         .tag = tag,
         .session = m->request.kind == WIRE_CALL_OPEN ? opener : m->request.session,
         .number = m->request.number,
-        .lowest = m->request.lowest,
+        .lowest = wire_lowest_of(m->request.lowest),
+        .gap = wire_gap_of(m->request.lowest),
         .body = buf_span(m->payload),
     };
     submit(self, now, &command, &request->traits, out)->submit.hedge = m->client.hedge;

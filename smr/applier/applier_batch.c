@@ -69,6 +69,10 @@ static enum wire_status apply_write(struct applier *self, const struct smr_momen
     case SMR_CALL_FRESH:
         break;
     }
+    if (command->gap != 0 &&
+        !smr_sessions_has_applied(self->sessions, command->session, command->number - command->gap))
+        return applier_holds_predecessor(self, command, self->held.count) ? SMR_NOT_NOW
+                                                                          : WIRE_STATUS_BUSY;
     kept.status = run_machine(self, moment, command->body, answer);
     kept.body = *answer;
     if (smr_is_final(kept.status))

@@ -3,7 +3,7 @@
  *
  *   - The replica that proposed a command holds it, and orders it again once the machine would
  *     apply it. If that replica has stopped leading, its clients were told so and have gone to the
- *     next leader.
+ *     next leader. A write whose predecessor is held waits behind it, and is ordered with it.
  *   - A read waits in the list of applier_reads.c. It runs again as soon as the machine releases
  *     something, even amid a batch, since the next command may block it again. If the read may
  *     starve, the leader orders it after a few tries, and it then waits as a command does. */
@@ -50,11 +50,24 @@ void applier_take_turn(struct applier *self, struct smr_out *out)
 }
 
 /* An entry is a list of one command. */
-static struct span body_of(const struct buf *entry)
+static struct wire_command command_of(const struct buf *entry)
 {
     struct wire_command command = {0};
     wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &command);
-    return command.body;
+    return command;
+}
+
+bool applier_holds_predecessor(const struct applier *self, const struct wire_command *command,
+                               size_t count)
+{
+    const struct smr_calls *held = &self->held;
+    for (size_t i = 1; i <= count; i++) {
+        const struct wire_command other =
+            command_of(held->calls[(held->first + held->count - i) & (held->capacity - 1)].body);
+        if (other.session == command->session && other.number == command->number - command->gap)
+            return true;
+    }
+    return false;
 }
 
 static struct wire_message *order_again(struct applier *self, const struct smr_call *call,
@@ -87,7 +100,7 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
                             struct smr_out *out)
 {
     const struct smr_machine_ops *ops = self->machine.ops;
-    struct span body = body_of(message->payload);
+    struct span body = command_of(message->payload).body;
     if (self->installing != 0) {
         applier_send_result(self, out, message->submit.tag, WIRE_STATUS_FULL, 0, NULL);
         return;
@@ -109,7 +122,10 @@ void applier_order_held(struct applier *self, struct smr_out *out)
     self->turned = false;
     for (size_t left = self->held.count; left > 0; left--) {
         struct smr_call call = smr_calls_pop(&self->held);
-        if (self->machine.ops->waits(self->machine.self, body_of(call.body)))
+        const struct wire_command command = command_of(call.body);
+        size_t kept = self->held.count - (left - 1);
+        if ((command.gap != 0 && applier_holds_predecessor(self, &command, kept)) ||
+            self->machine.ops->waits(self->machine.self, command.body))
             smr_calls_push(&self->held, &call);
         else
             order_again(self, &call, out);

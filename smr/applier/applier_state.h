@@ -292,6 +292,10 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
                             struct smr_out *out);
 /* Tells the machine that the session table has refused the command for good. */
 void applier_drop(struct applier *self, const struct wire_command *command);
+/* Returns true if the command's predecessor is among the newest `count` held ones. No replicated
+ * state may depend on this. */
+bool applier_holds_predecessor(const struct applier *self, const struct wire_command *command,
+                               size_t count);
 /* Call after each command. Retries the waiting reads if the machine has released something. */
 void applier_take_turn(struct applier *self, struct smr_out *out);
 /* Call after each batch. Orders again the held commands that may go on. */

@@ -234,6 +234,14 @@ enum smr_call_verdict smr_sessions_judge(struct smr_sessions *self, uint64_t id,
     return SMR_CALL_FRESH;
 }
 
+bool smr_sessions_has_applied(struct smr_sessions *self, uint64_t id, uint64_t number)
+{
+    const struct session *s = find(self, id);
+    assert(s != NULL);
+    const struct kept *kept = s->capacity == 0 || number == 0 ? NULL : &s->kept[number & (s->capacity - 1)];
+    return kept != NULL && kept->number == number && kept->answer.status == WIRE_STATUS_OK;
+}
+
 static void grow_ring(struct session *s, uint64_t number)
 {
     uint64_t capacity = s->capacity == 0 ? 1 : s->capacity;

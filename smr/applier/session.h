@@ -61,6 +61,8 @@ void smr_sessions_expire(struct smr_sessions *self, uint64_t log_time_ms,
 enum smr_call_verdict smr_sessions_judge(struct smr_sessions *self, uint64_t id, uint64_t number,
                                          uint64_t lowest, uint64_t log_time_ms,
                                          struct smr_answer *answer);
+/* Returns true if the table has that call of an open session, with the status OK. */
+bool smr_sessions_has_applied(struct smr_sessions *self, uint64_t id, uint64_t number);
 /* Keeps the answer to a call judged FRESH just before. Takes a reference to the body. trims: the group uses
  * the feature TRIM. */
 void smr_sessions_remember(struct smr_sessions *self, uint64_t id, uint64_t number,

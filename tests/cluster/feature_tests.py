@@ -17,7 +17,7 @@ from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require, wait_level, wait_until
 
 FORMAT_6_FEATURES = 0xff   # WIRE_FEATURES_FORMAT_6
-FOUNDED_FEATURES = 0x8015ff   # WIRE_FEATURES_FOUNDED
+FOUNDED_FEATURES = 0x18015ff  # WIRE_FEATURES_FOUNDED
 NOTES_FEATURE = 1 << 16   # the managers use it from the first backup on
 
 

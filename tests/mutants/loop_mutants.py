@@ -1,8 +1,8 @@
 """Mutants of transactions: a loop in which one item alone counts, and a lost TTL. See mutants.py."""
 
 LOOP_MUTANTS: list[tuple[str, ...]] = [
-    ("loops: only the last guard waits for a lock", "server/machine/kv_deal.c",
-     "guard_count && !blocks;", "guard_count;", "unit-server"),
+    ("loops: only the last guard waits for a lock", "server/machine/kv_locks.c", "guard->kind != WIRE_GUARD_RANGE",
+     "i + 1 == check->guard_count && guard->kind != WIRE_GUARD_RANGE", "unit-server"),
     ("loops: part locks only its first guard", "server/machine/kv_deal.c",
      "i < self->part->guard_count;", "i < self->part->guard_count && i < 1;", "unit-server"),
     ("loops: home blames its first guard or effect", "server/machine/kv_deal.c",
@@ -93,8 +93,8 @@ LOOP_MUTANTS: list[tuple[str, ...]] = [
      "in->bad = in->bad || places", "in->bad = places", "unit-wire"),
     ("loops: client routes by the last key alone", "client/core/core_route.c",
      "apart |=", "apart =", "unit-client"),
-    ("TTL: part loses the TTL that it keeps", "server/machine/kv_deal.c",
-     "WIRE_LIFE_KEEP ? plan->head.expiry : 0", "WIRE_LIFE_KEEP ? 0 : 0", "unit-server"),
+    ("TTL: part loses the TTL that it keeps", "server/machine/kv_deal.c", "plan->life == 0 ? plan->head.expiry : 0",
+     "0", "unit-server"),
     ("TTL: part shares the lock of a key that it reads", "server/machine/kv_deal.c",
      "key.use = use_of_read(self->store, effect->key);", "key.use = KV_USE_READS;", "unit-server"),
     ("TTL: END restarts a TTL that is kept", "server/machine/kv_deal.c",

@@ -63,8 +63,8 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
      "    if (kv_share_is_special(&self->store.share))\n        wire_write_raw", "    wire_write_raw", MOVE),
     ("move: a watcher's saved place does not say where its keys lay", "client/core/core_watch.c",
      " || watch->route != route_of(core, watch)", "", "unit-client-core"),
-    ("deals: a deal behind a waiting one never gives way", "server/coordinator/conductor_wait.c",
-     "self->health[rpc->partition].waiting > 0", "false", "unit-conductor"),
+    ("deals: waiting TRYs stop the window of other calls", "server/coordinator/conductor.c",
+     "    ask.may_wait = rpc->waits;\n", "", "unit-conductor"),
     # --- calls amid a move ------------------------------------------------------------------------------------
     ("move: a refusal is not remembered", "smr/applier/applier_batch.c",
      "if (smr_is_final(kept.status))", "if (smr_is_final(kept.status) && kept.status != WIRE_STATUS_WRONG_GROUP)",

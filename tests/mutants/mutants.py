@@ -261,9 +261,7 @@ MUTANTS = [
     ("IN_DOUBT treated as refused", "client/core/core_reply.c",
      "    if (in_doubt && request_changes(answer->request))\n"
      "        answer->request->in_doubt = true;\n", "", "unit-client-core"),
-    ("calls of one client on one key sent at once", "client/core/core.c",
-     "    if (call_is_ordered(call) && call_same_key(core, call) != NULL) {",
-     "    if (false) {"),
+    ("calls of one client on one key sent at once", "client/core/core_order.c", "is_ordered(call) ?", "false ?"),
 
     # --- what only unit tests come to ------------------------------------------------------------------
     ("any hint followed at once", "client/core/core_request.c",
@@ -791,7 +789,7 @@ MUTANTS = [
     ("chain: lease of an answer that is 64 questions late", "smr/chain/forwarder_epoch.c",
      " ||\n        number + FORWARDER_PULSES <= self->pulse_number) {", ") {", "unit-smr"),
     ("session given up when the one before is gone once more", "client/core/core_session.c",
-     "    if (group->life == life)\n        group->session = 0;\n", "    group->session = 0;\n", "unit-client-core"),
+     "group->sessions[may_wait].life == life", "true", "unit-client-core"),
     ("number of the session before ended in this one", "client/core/core_session.c",
      "group != NULL && session_is_current(group, request)", "group != NULL", "unit-client-core"),
     # Of a disk that is gone.

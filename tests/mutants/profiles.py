@@ -49,6 +49,7 @@ PROFILES = {
     "bare majority": focus("transactions,partitions,late_start,bare_majority", "multipaxos"),
     "watches": focus("watches,transactions,crash_leader,cut_client,isolate"),
     "transactions": focus("transactions,partitions,crash_leader,client_crash,few_transactions"),
+    "hot keys": ["--scenario", "hot_keys", "--always", "transactions"],
     "ranges": focus("transactions,ranges,partitions"),
     "resizes": focus("replicas,amid_change,crash_leader,isolate"),
     "resizes of quepaxa": focus("replicas,amid_change,crash_leader,isolate", "quepaxa"),

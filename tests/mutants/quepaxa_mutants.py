@@ -94,7 +94,7 @@ QUEPAXA_MUTANTS: list[tuple[str, ...]] = [("QuePaxa: " + name, *rest) for name, 
      "unit-smr"),
     ("hedged write is not in doubt", HEDGE, "    request->in_doubt |= is_copied && request_changes(request);\n", "",
      "unit-client-core"),
-    ("write of an idle session is copied", HEDGE, "core->now - group->session_seen < IDLE_AFTER", "core->now > 0",
+    ("write of an idle session is copied", HEDGE, "group->sessions[request->may_wait].seen < IDLE_AFTER", "1 > 0",
      "unit-client-core"),
     ("client never hedges", HEDGE, "oldest == NULL || !hedges(core, group)", "true", "unit-client-core"),
 ]]

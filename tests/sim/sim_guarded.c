@@ -19,7 +19,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include "server/coordinator/conductor.h"
+#include "server/coordinator/conductor_inside.h"
 #include "wire/kv/check.h"
 #include "wire/kv/deal.h"
 #include "wire/base/figures.h"
@@ -198,6 +198,9 @@ static void count(struct sim *sim, const struct sim_client *client, int place,
     if (sum <= client->calls[place].least)
         sim_fail(sim, "client %d: the counter is %" PRIu64 ", after %" PRIu64 " was told",
                  client->index, sum, client->calls[place].least);
+    if (sum <= client->last_count)
+        sim_fail(sim, "client %d: an addition took effect before an earlier one", client->index);
+    sim->clients[client->index].last_count = sum;
     sim->highest_count = sum > sim->highest_count ? sum : sim->highest_count;
     sim->counted++;
     sim->happenings->counts++;
@@ -396,6 +399,9 @@ static void check_deals(const struct sim *sim, const struct sim_node *node)
     node->machine.ops->figures(node->machine.self, &figures);
     if (wire_figure_find(wire_writer_span(&figures), "kv.withdraw_calls", &figure))
         sim->happenings->deals_withdrawn += figure.number;
+    if (node->conductor.ops != NULL)
+        sim->happenings->deals_reserved +=
+            ((const struct conductor *)node->conductor.self)->reserved;
     wire_writer_free(&figures);
 }
 

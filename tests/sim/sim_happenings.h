@@ -128,6 +128,7 @@ struct sim_happenings {
     X(transfers_apart)                                                                             \
     X(audits_apart)                                                                                \
     X(deals_withdrawn)                                                                             \
+    X(deals_reserved)                                                                              \
     X(deals_settled)                                                                               \
     X(client_crashes)                                                                              \
     X(client_leaves)                                                                               \

@@ -93,6 +93,19 @@ static void flood(struct sim *sim)
     sim->weather.short_reigns = !sim->chain; /* the next leader finds them in open slots */
 }
 
+/* Many clients send transactions and pipelined writes to the same few keys. */
+static void hot_keys(struct sim *sim)
+{
+    struct sim_workload *work = &sim->workload;
+    sim->client_count_max = SIM_CLIENTS_MAX;
+    work->swaps = false;
+    work->accounts_apart = true;
+    work->guarded = work->pipelined = 900;
+    work->pipeline_max = 24;
+    work->calls_min = work->calls_more = 40;
+    work->think_max = WIRE_MS;
+}
+
 /* Replicas crash often, and come back on damaged or empty disks. */
 static void bad_disks(struct sim *sim)
 {
@@ -409,6 +422,7 @@ static const struct scenario {
     {"slow_disks", 25, ELECTED, slow_disks},
     {"thin_links", 25, ELECTED, thin_links},
     {"cut_link", 60, 0, cut_link},
+    {"hot_keys", 80, OPERATED, hot_keys},
     {"mixture", 1000, OPERATED | MIXED, NULL},
 };
 

@@ -166,10 +166,35 @@ static void foresee_parts(struct span body)
     }
 }
 
+/* One END may commit several members that write a key. This ends the earlier ones singly, at the same
+ * place in the log, so that each write shows as a change. */
+static void end_earlier_members(void *machine, const struct smr_moment *moment, struct span body)
+{
+    const struct kv_store *store = kv_machine_store(truth->applying->machine);
+    const struct kv_prepared *part, *first;
+    struct wire_kv_call call;
+    struct wire_deal deal;
+    bool yes = false;
+    if (wire_kv_op_of(body) == WIRE_KV_END && wire_kv_call_decode(body, &call) == WIRE_OK)
+        wire_end_decode(call.value, &deal, &yes);
+    while (yes && (part = kv_deals_find(&store->deals, &deal)) != NULL &&
+           (first = kv_deals_first_to_commit(&store->deals, part)) != NULL) {
+        struct wire_writer bytes = {0};
+        wire_end_encode(&first->deal, true, &bytes);
+        call.value = wire_writer_span(&bytes);
+        struct buf *end = wire_kv_call_to_buf(&call);
+        real_ops.apply(machine, moment, buf_span(end), &bytes);
+        compare_all(store, moment);
+        buf_unref(&end);
+        wire_writer_free(&bytes);
+    }
+}
+
 static enum wire_status apply(void *self, const struct smr_moment *moment, struct span body,
                               struct wire_writer *answer)
 {
     const struct kv_store *store = kv_machine_store(truth->applying->machine);
+    end_earlier_members(self, moment, body);
     uint64_t before = store->active.hash_sum;
     uint64_t revision = store->share.revision;
     size_t committed = store->deals.open_count;

@@ -42,14 +42,36 @@ struct wire_partitions wire_partitions_read(struct wire_reader *in)
     return partitions;
 }
 
+/* A list has `count` values, and `more` if they are in use. Returns true if it has those. */
+static bool code_longer_array(struct wire_codec codec, uint32_t count, uint32_t more, bool is_used)
+{
+    uint32_t values = wire_code_any_array(codec, is_used ? count + more : count);
+    WIRE_EXPECT(codec, values == count || values == count + more);
+    return values > count;
+}
+
+static void code_reservation(struct wire_codec codec, uint64_t *reservation, uint64_t number)
+{
+    wire_code_u64(codec, reservation);
+    WIRE_EXPECT(codec, *reservation != 0 && number - *reservation <= WIRE_MEMBERS_MAX);
+}
+
+static void code_dependencies(struct wire_codec codec, struct wire_dependencies *dependencies)
+{
+    wire_code_u64(codec, &dependencies->of_all);
+    wire_code_u64(codec, &dependencies->of_guards);
+}
+
 /* --- TRY, WITHDRAW ---------------------------------------------------------------------------- */
 
 static void code_try(struct wire_codec codec, struct wire_try *try)
 {
-    wire_code_array(codec, 5);
+    bool has_reservation = code_longer_array(codec, 5, 1, try->reservation != 0);
     code_deal(codec, &try->deal);
     wire_code_bool(codec, &try->patient);
     wire_code_bin(codec, &try->part, WIRE_LARGE_COMMAND_BYTES_MAX);
+    if (has_reservation)
+        code_reservation(codec, &try->reservation, try->deal.number);
 }
 
 WIRE_ENCODER(wire_try_encode, wire_try, code_try)
@@ -65,16 +87,29 @@ enum wire_error wire_try_decode(struct span bytes, struct wire_try *try, struct 
     return WIRE_OK;
 }
 
-static void code_tried(struct wire_codec codec, enum wire_tried *said, struct span *checked)
+static void code_tried(struct wire_codec codec, enum wire_tried *said, struct span *checked,
+                       struct wire_dependencies *dependencies)
 {
-    wire_code_array(codec, 2);
+    bool depends = code_longer_array(codec, 2, 2, dependencies->of_all != 0);
     WIRE_CODE_UINT(codec, *said, WIRE_TRIED_COUNT - 1);
     wire_code_bin(codec, checked, WIRE_RESULT_BYTES_MAX);
+    if (depends)
+        code_dependencies(codec, dependencies);
 }
 
-void wire_tried_encode(enum wire_tried said, struct span checked, struct wire_writer *out)
+void wire_tried_encode(enum wire_tried said, struct span checked,
+                       struct wire_dependencies dependencies, struct wire_writer *out)
 {
-    code_tried(wire_writing(out), &said, &checked);
+    code_tried(wire_writing(out), &said, &checked, &dependencies);
+}
+
+void wire_tried_add_dependencies(struct span bytes, struct wire_dependencies *sum)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_dependencies read = {0};
+    code_tried(wire_reading(&in), &(enum wire_tried){0}, &(struct span){0}, &read);
+    sum->of_all |= read.of_all;
+    sum->of_guards |= read.of_guards;
 }
 
 struct wire_reader wire_tried_open(struct span bytes, enum wire_tried *said,
@@ -82,7 +117,7 @@ struct wire_reader wire_tried_open(struct span bytes, enum wire_tried *said,
 {
     struct wire_reader in = wire_reader_of(bytes);
     struct span checked = {0};
-    code_tried(wire_reading(&in), said, &checked);
+    code_tried(wire_reading(&in), said, &checked, &(struct wire_dependencies){0});
     bool ok = wire_read_end(&in) == WIRE_OK;
     *outcome = WIRE_CHECK_HELD;
     *which = 0;
@@ -110,7 +145,8 @@ WIRE_DECODER(wire_withdrawal_decode, wire_withdrawal, code_withdrawal)
 
 static void code_decide(struct wire_codec codec, struct wire_decide *decide)
 {
-    wire_code_array(codec, 8 + WIRE_PARTITIONS_VALUES);
+    bool is_member =
+        code_longer_array(codec, 8 + WIRE_PARTITIONS_VALUES, 3, decide->reservation != 0);
     code_id(codec, &decide->reign, &decide->number);
     code_partitions(codec, &decide->partitions);
     WIRE_CODE_UINT(codec, decide->outcome, WIRE_CHECK_OUTCOMES - 1);
@@ -119,6 +155,10 @@ static void code_decide(struct wire_codec codec, struct wire_decide *decide)
     wire_code_bin(codec, &decide->effects, WIRE_CHECK_KEYS_MAX);
     wire_code_bin(codec, &decide->items, WIRE_LARGE_COMMAND_BYTES_MAX);
     wire_code_bin(codec, &decide->part, WIRE_LARGE_COMMAND_BYTES_MAX);
+    if (!is_member)
+        return;
+    code_reservation(codec, &decide->reservation, decide->number);
+    code_dependencies(codec, &decide->dependencies);
 }
 
 WIRE_ENCODER(wire_decide_encode, wire_decide, code_decide)

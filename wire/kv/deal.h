@@ -31,7 +31,16 @@
  *     HOW      query    [reign, number]               answer   [decision]
  *     DEALS    query    []                            answer   [reign, open ..., prepared ...]
  *
- * Each is the body of an operation of its own. wire/kv/operations.h has the features they need. */
+ * Each is the body of an operation of its own. wire/kv/operations.h has the features they need.
+ *
+ * Locks last for three commits, so transactions on a hot key would take turns. With the feature
+ * HOT_KEYS the coordinator first locks their keys once, by a *reservation*: a deal that only locks,
+ * and always aborts. Then it runs the transactions side by side, as its *members*. A member passes
+ * the locks of the reservation and of other members, and sees their prepared writes. In return it
+ * commits only after them (Graefe et al., "Controlled lock violation", 2013).
+ *
+ * Such a TRY or DECIDE ends with the reservation's number. Votes and DECIDE then add the
+ * dependencies. */
 #ifndef MADKV_WIRE_DEAL_H
 #define MADKV_WIRE_DEAL_H
 
@@ -93,13 +102,29 @@ enum { WIRE_PARTITIONS_VALUES = WIRE_PARTITION_COUNT_MAX / 64 };
 void wire_partitions_write(const struct wire_partitions *partitions, struct wire_writer *out);
 struct wire_partitions wire_partitions_read(struct wire_reader *in);
 
+/* The members of reservation n have the numbers from n + 1 on, in the same reign. */
+#define WIRE_MEMBERS_MAX 63
+
+/* The members that must commit before another one is decided. Bit i stands for number n + i. */
+struct wire_dependencies {
+    uint64_t of_all;    /* it has passed their locks */
+    uint64_t of_guards; /* likewise, on the keys of its guards: NOT_HELD depends only on these */
+};
+
 /* --- TRY: prepare ----------------------------------------------------------------------------- */
 
 struct wire_try {
     struct wire_deal deal; /* the transaction */
     bool patient;          /* wait in the lock queue instead of voting BUSY */
     struct span part;      /* wire_check_encode: guards and effects in the client's order */
+    uint64_t reservation;  /* the number of its reservation, which may be its own; 0: it has none */
 };
+
+/* Of a reservation's part only the keys count, and whether its effects would change them. */
+static inline bool wire_try_reserves(const struct wire_try *try)
+{
+    return try->reservation != 0 && try->reservation == try->deal.number;
+}
 
 enum wire_tried {
     WIRE_TRIED_YES,  /* prepared. Has an item for each guard, then for each effect as if applied */
@@ -112,7 +137,10 @@ void wire_try_encode(const struct wire_try *try, struct wire_writer *out);
 /* Returns WIRE_OK and decodes the part into *part, or WIRE_MALFORMED. Spans point into bytes. */
 enum wire_error wire_try_decode(struct span bytes, struct wire_try *try, struct wire_check *part);
 /* checked: the part's answer, begun with wire_checked_begin; empty for BUSY. */
-void wire_tried_encode(enum wire_tried said, struct span checked, struct wire_writer *out);
+void wire_tried_encode(enum wire_tried said, struct span checked,
+                       struct wire_dependencies dependencies, struct wire_writer *out);
+/* Adds those of a well-formed vote to *sum. */
+void wire_tried_add_dependencies(struct span bytes, struct wire_dependencies *sum);
 /* Returns a reader of the items, for wire_checked_next. It is bad at once if the answer is
  * malformed. For BUSY, *outcome and *which mean nothing. */
 struct wire_reader wire_tried_open(struct span bytes, enum wire_tried *said,
@@ -143,10 +171,12 @@ struct wire_decide {
     struct wire_partitions partitions; /* the prepared participants, which need an END */
     enum wire_check_outcome outcome;   /* HELD: all voted yes; else a participant's outcome */
     size_t which;                      /* the guard or effect that failed, as the client counts */
-    struct span guards;  /* a byte for each guard of the client: 1 if it is own, else 0 */
-    struct span effects; /* likewise for each effect */
-    struct span items;   /* the participants' items (wire_checked_add) */
-    struct span part;    /* the home's own part; empty if it has none, or prepared it by a TRY */
+    struct span guards;   /* a byte for each guard of the client: 1 if it is own, else 0 */
+    struct span effects;  /* likewise for each effect */
+    struct span items;    /* the participants' items (wire_checked_add) */
+    struct span part;     /* the home's own part; empty if it has none, or prepared it by a TRY */
+    uint64_t reservation; /* as in TRY */
+    struct wire_dependencies dependencies; /* of a member: from all votes */
 };
 
 void wire_decide_encode(const struct wire_decide *decide, struct wire_writer *out);

@@ -175,6 +175,16 @@ static enum wire_error judge_check(struct wire_kv_call *call, struct wire_check 
     return WIRE_OK;
 }
 
+static enum wire_error judge_part(struct wire_kv_call *call, struct wire_check *part)
+{
+    struct wire_try try = {0};
+    struct wire_decide decide = {0};
+    enum wire_error error = call->op == WIRE_KV_TRY ? wire_try_decode(call->value, &try, part)
+                                                    : wire_decide_decode(call->value, &decide, part);
+    call->has_reservation = try.reservation != 0 || decide.reservation != 0;
+    return error;
+}
+
 /* Of a call whose value has a form of its own. */
 static enum wire_error judge_body(struct wire_kv_call *call, struct wire_check *check)
 {
@@ -192,9 +202,8 @@ static enum wire_error judge_body(struct wire_kv_call *call, struct wire_check *
     case WIRE_KV_FILL:
         return wire_fill_decode(body, &(struct wire_fill){0});
     case WIRE_KV_TRY:
-        return wire_try_decode(body, &(struct wire_try){0}, check);
     case WIRE_KV_DECIDE:
-        return wire_decide_decode(body, &(struct wire_decide){0}, check);
+        return judge_part(call, check);
     case WIRE_KV_END:
         return wire_end_decode(body, deals, &yes);
     case WIRE_KV_BEGIN:

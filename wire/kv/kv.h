@@ -48,6 +48,7 @@ struct wire_kv_call {
     uint64_t share;    /* of SCAN: the hash slots that the client expects there (wire/kv/move.h) */
     bool peeks;        /* of LOOK: it needs no feature */
     bool needs_ranges; /* set by the decoder: it needs the feature RANGES, beside those of wire_kv_needs */
+    bool has_reservation; /* likewise, of TRY and DECIDE: it is malformed without the feature HOT_KEYS */
 };
 
 static inline struct wire_bounds wire_kv_bounds(const struct wire_kv_call *scan)

@@ -38,7 +38,9 @@
       20) /* a full session table drops large answers, not sessions (smr/applier/session.h) */     \
     X(DATES, 21)    /* of managers: the order SET of the access list (wire/auth/access.h) */       \
     X(RENEWALS, 22) /* a renewal keeps its pair's version (wire/kv/check.h) */                     \
-    X(RANGES, 23)   /* reverse scans; ranges, and over 64 keys, in a CHECK (wire/kv/range.h) */
+    X(RANGES, 23)   /* reverse scans; ranges, and over 64 keys, in a CHECK (wire/kv/range.h) */    \
+    X(HOT_KEYS,                                                                                    \
+      24) /* reservations (wire/kv/deal.h); writes with a predecessor (wire/log/batch.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -76,6 +78,8 @@ enum {
 
 /* A new group begins with these, so that its clients' calls need only a majority. It uses any other
  * feature once a call asks for it. */
-enum { WIRE_FEATURES_FOUNDED = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_RANGES };
+enum {
+    WIRE_FEATURES_FOUNDED = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_RANGES | WIRE_FEATURE_HOT_KEYS
+};
 
 #endif

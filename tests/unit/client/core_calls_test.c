@@ -139,14 +139,14 @@ TEST(test_core_close_ends_calls_and_sessions)
     struct world *world = world_new(0, 1);
     uint64_t put = world_call(world, WIRE_KV_PUT, "k", "v");
     world_give_session(world, 0, 9);
-    uint64_t blocked = world_call(world, WIRE_KV_PUT, "k", "w");
     uint64_t get = world_call(world, WIRE_KV_GET, "other", NULL);
+    uint64_t blocked = world_call(world, WIRE_KV_PUT, "other", "w");
     world_forget(world);
     client_core_close(world->core, world->now, &world->out);
     world_carry_out(world);
     ck_assert_uint_eq(world_call(world, WIRE_KV_GET, "late", NULL), 0);
-    world_expect_done(world, get, CLIENT_FAILED, CLIENT_REASON_CLOSED);
     world_expect_done(world, blocked, CLIENT_FAILED, CLIENT_REASON_CLOSED);
+    world_expect_done(world, get, CLIENT_FAILED, CLIENT_REASON_CLOSED);
     world_expect_done(world, put, CLIENT_UNKNOWN, CLIENT_REASON_CLOSED);
     struct sent sent = world_sent_kind(world, WIRE_CALL_CLOSE, 0);
     ck_assert_uint_eq(sent.message.request.session, 9);
@@ -161,7 +161,7 @@ TEST(test_core_gives_up_a_call_at_its_deadline)
     struct world *world = world_new(0, 3);
     uint64_t put = world_call_for(world, WIRE_KV_PUT, "k", "v", 2500 * WIRE_MS);
     world_give_session(world, 0, 9);
-    uint64_t get = world_call_for(world, WIRE_KV_GET, "g", NULL, 100 * WIRE_MS);
+    uint64_t get = world_call_for(world, WIRE_KV_GET, "k", NULL, 100 * WIRE_MS);
     uint64_t blocked = world_call_for(world, WIRE_KV_PUT, "k", "w", 200 * WIRE_MS);
     world_pass(world, 300 * WIRE_MS);
     world_expect_done(world, get, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);

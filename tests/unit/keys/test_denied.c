@@ -39,11 +39,13 @@ TEST(test_client_that_is_shut_out_tells_sent_writes_from_others)
     struct world *world = world_new(0, 1);
     uint64_t sent = world_call(world, WIRE_KV_PUT, "a", "v");
     world_give_session(world, 0, 9);
+    uint64_t read = world_call(world, WIRE_KV_GET, "a", NULL);
     uint64_t behind = world_call(world, WIRE_KV_PUT, "a", "w");
     world_forget(world);
     client_core_shut_out(world->core, world->now, 0, false, &world->out);
     world_carry_out(world);
     world_expect_done(world, sent, CLIENT_UNKNOWN, CLIENT_REASON_KEY);
+    world_expect_done(world, read, CLIENT_FAILED, CLIENT_REASON_KEY);
     world_expect_done(world, behind, CLIENT_FAILED, CLIENT_REASON_KEY);
     world_free(world);
 }

@@ -221,7 +221,7 @@ void say_tried_with(const struct wire_message *request, enum wire_tried tried, s
             &checked,
             &(struct wire_item){.found = true, .version = 1, .has_value = true, .value = value});
     }
-    wire_tried_encode(tried, wire_writer_span(&checked), &answer);
+    wire_tried_encode(tried, wire_writer_span(&checked), (struct wire_dependencies){0}, &answer);
     reply(request, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
     wire_writer_free(&checked);
     wire_writer_free(&answer);

@@ -13,7 +13,9 @@
  *
  * In some scenes the home owns no key and retires (wire/kv/lifecycle.h). The others log their fences
  * at any time. Once all have reported, the home may run on, or give way to a new incarnation. From
- * then on no partition ever keeps a key for it. */
+ * then on no partition ever keeps a key for it.
+ *
+ * In some scenes all deals are members of a reservation, which may end anywhere at any time. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -41,50 +43,21 @@ static const struct scene {
     bool writes, reads;    /* others do */
     bool aborts;           /* coordinators give up, and partitions keep a lock queue */
     bool retires;          /* the home of the first call does */
+    bool reserves;         /* partition 0 has reserved all keys in its first reign */
 } scenes[] = {
-    {"one call, tried twice, and a death", {0}, {3}, {0}, 2, 2, 0, false, false, false, false},
-    {"a guard that others break", {0}, {3}, {2}, 2, 2, 0, true, false, false, false},
-    {"a guard of the home that others break", {1}, {3}, {2}, 2, 2, 0, true, false, false, false},
-    {"over three partitions, with a guard", {0}, {7}, {4}, 2, 2, 0, true, false, false, false},
-    {"two calls from both sides, tried twice",
-     {0, 1},
-     {3, 3},
-     {0},
-     2,
-     2,
-     0,
-     false,
-     false,
-     false,
-     false},
-    {"two patient calls", {0, 1}, {3, 3}, {0}, 1, 2, 3, true, false, false, false},
-    {"a patient call and another one", {0, 1}, {3, 3}, {0, 1}, 2, 1, 1, true, false, false, false},
-    {"a reader of two calls", {0, 2}, {3, 7}, {0}, 1, 2, 0, false, true, false, false},
-    {"one call that times out", {0}, {7}, {0}, 2, 3, 0, false, false, true, false},
-    {"two patient calls that give up", {0, 1}, {3, 3}, {0}, 1, 2, 3, false, false, true, false},
-    {"a phantom", {0}, {3}, {AS_RANGE | 2}, 2, 2, 0, true, false, false, false},
-    {"write skew",
-     {0, 1},
-     {3, 3},
-     {AS_RANGE | 2, AS_RANGE | 1},
-     1,
-     2,
-     0,
-     true,
-     false,
-     false,
-     false},
-    {"write skew at home",
-     {1, 0},
-     {3, 3},
-     {AS_RANGE | 2, AS_RANGE | 1},
-     1,
-     2,
-     0,
-     true,
-     false,
-     false,
-     false},
+    {"one call, tried twice, and a death", {0}, {3}, {0}, 2, 2, .patient = 0},
+    {"a guard that others break", {0}, {3}, {2}, 2, 2, 0, .writes = true},
+    {"a guard of the home that others break", {1}, {3}, {2}, 2, 2, 0, .writes = true},
+    {"over three partitions, with a guard", {0}, {7}, {4}, 2, 2, 0, .writes = true},
+    {"two calls from both sides, tried twice", {0, 1}, {3, 3}, {0}, 2, 2, .patient = 0},
+    {"two patient calls", {0, 1}, {3, 3}, {0}, 1, 2, 3, .writes = true},
+    {"a patient call and another one", {0, 1}, {3, 3}, {0, 1}, 2, 1, 1, .writes = true},
+    {"a reader of two calls", {0, 2}, {3, 7}, {0}, 1, 2, 0, .reads = true},
+    {"one call that times out", {0}, {7}, {0}, 2, 3, 0, .aborts = true},
+    {"two patient calls that give up", {0, 1}, {3, 3}, {0}, 1, 2, 3, .aborts = true},
+    {"a phantom", {0}, {3}, {AS_RANGE | 2}, 2, 2, 0, .writes = true},
+    {"write skew", {0, 1}, {3, 3}, {AS_RANGE | 2, AS_RANGE | 1}, 1, 2, 0, .writes = true},
+    {"write skew at home", {1, 0}, {3, 3}, {AS_RANGE | 2, AS_RANGE | 1}, 1, 2, 0, .writes = true},
     {"patient ranges",
      {0, 1},
      {3, 3},
@@ -92,24 +65,45 @@ static const struct scene {
      1,
      1,
      3,
-     true,
-     false,
-     true,
-     false},
-    {"a home that retires", {2}, {3}, {0}, 2, 2, 0, false, false, false, true},
-    {"a patient call of a home that retires", {2}, {3}, {2}, 2, 2, 1, true, false, true, true},
-    {"a home that retires beside another", {2, 0}, {3, 3}, {0}, 1, 2, 0, false, false, false, true},
+     .writes = true,
+     .aborts = true},
+    {"a home that retires", {2}, {3}, {0}, 2, 2, 0, .retires = true},
+    {"a patient call of a home that retires",
+     {2},
+     {3},
+     {2},
+     2,
+     2,
+     1,
+     .writes = true,
+     .aborts = true,
+     .retires = true},
+    {"a home that retires beside another", {2, 0}, {3, 3}, {0}, 1, 2, 0, .retires = true},
+    {"two members, and a death", {0, 0}, {3, 3}, {0}, 1, 2, 0, .reserves = true},
+    {"two members over three partitions",
+     {0, 0},
+     {7, 7},
+     {0},
+     1,
+     2,
+     0,
+     .writes = true,
+     .reserves = true},
+    {"members with guards", {0, 0}, {3, 3}, {1, 2}, 2, 1, 0, .writes = true, .reserves = true},
+    {"a reader of two members", {0, 0}, {3, 7}, {0}, 1, 2, 0, .reads = true, .reserves = true},
 };
+static const struct wire_deal reservation = {.reign = 1, .number = 1};
 static const struct scene *scene;
 
 struct deal {
-    uint8_t phase;   /* of its conductor */
-    uint8_t reign;   /* it began in */
-    uint8_t asked;   /* bits: TRY is on its way, or was applied */
-    uint8_t said[3]; /* bits, by enum wire_tried: what the session table remembers */
-    uint8_t ended;   /* bits: END was answered */
-    bool decided;    /* with yes */
-    bool sends_no;   /* END no is on its way */
+    uint8_t phase;             /* of its conductor */
+    uint8_t reign;             /* it began in */
+    uint8_t asked;             /* bits: TRY is on its way, or was applied */
+    uint8_t said[3];           /* bits, by enum wire_tried: what the session table remembers */
+    uint8_t ended;             /* bits: END was answered */
+    uint8_t of_all, of_guards; /* the dependencies in its votes */
+    bool decided;              /* with yes */
+    bool sends_no;             /* END no is on its way */
 };
 
 struct state {
@@ -248,8 +242,9 @@ static void write_part(int call, int p)
 
 static struct wire_deal name_of(const struct state *s, int t)
 {
-    return (struct wire_deal){
-        .home = scene->home[t / TRIES], .reign = s->deals[t].reign, .number = (uint64_t)t};
+    return (struct wire_deal){.home = scene->home[t / TRIES],
+                              .reign = s->deals[t].reign,
+                              .number = reservation.number + 1 + (uint64_t)t};
 }
 
 /* --- the conductor of a deal ------------------------------------------------------------------ */
@@ -329,6 +324,7 @@ static void apply_try(const struct state *s, int t, int p, bool withdraws)
     write_part(t / TRIES, p);
     struct wire_try try = {.deal = name_of(s, t), .part = wire_writer_span(&inner)};
     try.patient = (scene->patient >> (t / TRIES) & 1) != 0;
+    try.reservation = scene->reserves ? reservation.number : 0;
     wire_try_encode(&try, &body);
     struct kv_dealing on = dealing(p);
     const struct wire_kv_call call = {.op = WIRE_KV_TRY, .value = wire_writer_span(&body)};
@@ -343,6 +339,10 @@ static void apply_try(const struct state *s, int t, int p, bool withdraws)
     if (status == WIRE_STATUS_OK) {
         wire_tried_open(wire_writer_span(&answer), &said, &outcome, &which);
         next.deals[t].said[said] |= (uint8_t)(1 << p);
+        struct wire_dependencies sum = {deal->of_all, deal->of_guards};
+        wire_tried_add_dependencies(wire_writer_span(&answer), &sum);
+        next.deals[t].of_all = (uint8_t)sum.of_all;
+        next.deals[t].of_guards = (uint8_t)sum.of_guards;
     }
     if (was_withdrawn && !withdraws && (next.deals[t].said[WIRE_TRIED_BUSY] >> p & 1) == 0)
         fail("a withdrawn TRY goes on waiting, or locks its key");
@@ -360,7 +360,10 @@ static void write_decision(const struct state *s, int t)
     bool own = ((scene->parts[call] & ~asked_of(call)) >> home & 1) != 0;
     size_t guard_count = 0, effect_count = 0;
     struct wire_writer items = {0};
-    struct wire_decide decide = {.reign = deal->reign, .number = (uint64_t)t};
+    struct wire_decide decide = {.reign = deal->reign,
+                                 .number = name_of(s, t).number,
+                                 .reservation = scene->reserves ? reservation.number : 0,
+                                 .dependencies = {deal->of_all, deal->of_guards}};
     bool no = deal->said[WIRE_TRIED_NO] != 0;
     decide.outcome = no ? WIRE_CHECK_NOT_HELD : WIRE_CHECK_HELD;
     for (int p = 0; p < PARTS; p++) {
@@ -417,6 +420,8 @@ static void apply_decision(const struct state *s, int t)
     }
     const int other = 1 - call;
     const bool is_second = s->result[other] == 1 + WIRE_CHECK_HELD;
+    if (next.result[call] == 1 + WIRE_CHECK_NOT_HELD && !is_second && !s->written)
+        fail("a guard fails by a write that has not committed");
     for (int p = 0; deal->decided && p < PARTS; p++)
         if ((scene->guards[call] >> p & 1) != 0 &&
             (s->value[p] != ABSENT || (is_second && amount(other, p) != 0)))
@@ -442,7 +447,7 @@ static enum wire_decision fate_of(const struct state *s, int t)
     enum wire_decision fate = WIRE_DECISION_UNDECIDED;
     int home = scene->home[t / TRIES];
     enter(s, home);
-    wire_how_encode(s->deals[t].reign, (uint64_t)t, &body);
+    wire_how_encode(s->deals[t].reign, name_of(s, t).number, &body);
     struct kv_dealing on = dealing(home);
     kv_deal_how(&on, wire_writer_span(&body), &answer);
     wire_decision_decode(wire_writer_span(&answer), &fate);
@@ -500,6 +505,28 @@ static void lead(const struct state *s, int p)
         leave(&next, p);
         add(&next);
     }
+}
+
+static void reserve(struct state *s, int p)
+{
+    enter(s, p);
+    write_part(0, p);
+    wire_try_encode(
+        &(struct wire_try){reservation, true, wire_writer_span(&inner), reservation.number}, &body);
+    struct kv_dealing on = dealing(p);
+    kv_deal_try(&on, wire_writer_span(&body), &answer);
+    leave(s, p);
+}
+
+static void end_reservation(const struct state *s, int p)
+{
+    struct state next = *s;
+    enter(s, p);
+    wire_end_encode(&reservation, false, &body);
+    struct kv_dealing on = dealing(p);
+    kv_deal_end(&on, wire_writer_span(&body), &answer);
+    leave(&next, p);
+    add(&next);
 }
 
 static void write_once(const struct state *s)
@@ -631,6 +658,8 @@ static void go_on(const struct state *s)
         read_twice(s);
     if (scene->retires)
         retire(s);
+    for (int p = 0; scene->reserves && p < PARTS; p++)
+        end_reservation(s, p);
 }
 
 static void search(void)
@@ -640,6 +669,10 @@ static void search(void)
     memset(first.value, ABSENT, sizeof first.value);
     memset(places, 0, PLACES * sizeof *places);
     count = 0;
+    now = first;
+    for (int p = 0; scene->reserves && p < PARTS; p++)
+        if ((scene->parts[1] >> p & 1) != 0)
+            reserve(&first, p);
     add(&first);
     for (uint32_t i = 0; i < count; i++) {
         now = states[i];

@@ -90,28 +90,6 @@ TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
     ck_assert_uint_eq(conductor_open(conductor), 0);
 }
 
-/* The waiting TRY may stop the session's window, and wait for what the other deal keeps. */
-TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
-{
-    struct wire_message try = begin_patient_deal();
-    say_tried(&try, WIRE_TRIED_YES);
-    uint64_t number = expect_call(1, WIRE_KV_TRY).request.number;
-    uint64_t highest = number;
-    for (int i = 0; i < 15; i++) {
-        if (i == 7)
-            conduct(CALL + 1, false);
-        pass(100 * WIRE_MS);
-        for (const struct wire_message *m = said(); m != NULL; m = said()) {
-            ck_assert_int_eq(m->type, WIRE_MESSAGE_REQUEST);
-            if (m->request.kind == WIRE_CALL_WRITE && m->request.number > highest)
-                highest = m->request.number;
-            if (m->request.kind == WIRE_CALL_READ) /* so the partition is not silent */
-                reply(m, WIRE_STATUS_OK, 0, span_text("?"));
-        }
-    }
-    ck_assert_uint_eq(highest, number + 2);
-}
-
 TEST(test_replica_that_does_not_lead_conducts_no_change)
 {
     begin();
@@ -244,7 +222,7 @@ static void take_try(struct locked *self, const struct wire_message *m)
     static struct wire_check part;
     struct wire_try try;
     ck_assert_int_eq(wire_try_decode(call_of(m).value, &try, &part), WIRE_OK);
-    if (!try.patient) {
+    if (!try.patient || wire_try_reserves(&try)) { /* as behind a stuck lock */
         say_tried(m, WIRE_TRIED_BUSY);
         return;
     }
@@ -470,8 +448,8 @@ TEST(test_transactions_leave_the_mover_its_places)
     ck_assert_int_eq(polls, 1);
 }
 
-/* The waiting TRYs have all numbers of the session's window. */
-TEST(test_transactions_in_the_lock_queue_give_way_to_a_move)
+/* The waiting TRYs have all numbers of their session's window. */
+TEST(test_transactions_in_the_lock_queue_hold_up_no_move)
 {
     struct locked locked = {0};
     begin();
@@ -481,8 +459,77 @@ TEST(test_transactions_in_the_lock_queue_give_way_to_a_move)
     ck_assert_uint_eq(locked.queue_count, WIRE_SESSION_WINDOW);
     errand = (struct wire_errand){.migration = {.id = 1, .source = 1}, .is_wanted = true};
     wire_slots_add(&errand.migration.slots, WIRE_HASH_SLOT_COUNT - 1);
-    live(&locked, 2500 * WIRE_MS);
+    live(&locked, 1200 * WIRE_MS);
     ck_assert(locked.calls[WIRE_KV_COPY] > 0 && locked.busy == 0);
+}
+
+/* --- reservations ----------------------------------------------------------------------------- */
+
+enum { CONTENDERS = 2 };
+
+static struct wire_try try_of(const struct wire_message *m)
+{
+    static struct wire_check part;
+    struct wire_try try;
+    ck_assert_int_eq(wire_try_decode(call_of(m).value, &try, &part), WIRE_OK);
+    return try;
+}
+
+/* Returns the TRY of their reservation to the second partition. */
+static struct wire_message contend(void)
+{
+    struct wire_message m = begin_deal();
+    for (uint64_t i = 1; i < CONTENDERS; i++) {
+        say_tried(&m, WIRE_TRIED_BUSY);
+        conduct(CALL + i, false);
+        m = expect_call(1, WIRE_KV_TRY);
+    }
+    say_tried(&m, WIRE_TRIED_BUSY);
+    m = expect_call(0, WIRE_KV_TRY);
+    const struct wire_try try = try_of(&m);
+    ck_assert(try.patient && wire_try_reserves(&try));
+    say_tried(&m, WIRE_TRIED_YES);
+    return expect_call(1, WIRE_KV_TRY);
+}
+
+TEST(test_transactions_on_hot_keys_begin_together_and_are_decided_in_order)
+{
+    const struct wire_message reservation = contend();
+    struct wire_message tries[WIRE_MEMBERS_MAX];
+    for (uint64_t i = CONTENDERS; i <= WIRE_MEMBERS_MAX; i++) /* one too many */
+        conduct(CALL + i, false);
+    ck_assert_ptr_null(said());
+    say_tried(&reservation, WIRE_TRIED_YES);
+    for (size_t i = 0; i < WIRE_MEMBERS_MAX; i++) {
+        tries[i] = expect_call(1, WIRE_KV_TRY);
+        ck_assert_uint_eq(try_of(&tries[i]).reservation, try_of(&reservation).deal.number);
+    }
+    for (size_t i = WIRE_MEMBERS_MAX; i-- > 0;) {
+        ck_assert_ptr_null(said());
+        say_tried(&tries[i], WIRE_TRIED_YES);
+    }
+    for (uint64_t i = 0; i < WIRE_MEMBERS_MAX; i++)
+        expect_api(CALL + i, true);
+    for (uint64_t i = 0; i < WIRE_MEMBERS_MAX; i++) {
+        ck_assert_ptr_null(said());
+        ordered(CALL + i, &(struct wire_ordered_body){.repeated = true}, span_of(NULL, 0));
+        expect_end(false);
+    }
+    expect_call(0, WIRE_KV_END);
+    expect_end(false);
+    expect_call(1, WIRE_KV_TRY);
+}
+
+TEST(test_transactions_run_alone_if_a_partition_knows_no_reservations)
+{
+    struct wire_message m = contend();
+    reply(&m, WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
+    expect_call(0, WIRE_KV_END);
+    pass(0);
+    for (int i = 0; i < CONTENDERS; i++) {
+        m = expect_call(1, WIRE_KV_TRY);
+        ck_assert_uint_eq(try_of(&m).reservation, 0);
+    }
 }
 
 /* --- every partition counts ------------------------------------------------------------------- */

@@ -618,15 +618,15 @@ static enum wire_status sweep(const char *key)
     return status;
 }
 
-TEST(test_pair_with_a_life_is_kept_alone_and_not_swept)
+TEST(test_pair_that_expires_under_a_lock_is_kept_alone_and_not_swept)
 {
     effect(WIRE_EFFECT_PUT, "a", "1", 1000);
     run_check();
     guard(WIRE_GUARD_PRESENT, "a");
     assert_tried(&one, WIRE_TRIED_YES);
     moment.log_time_ms += 2000;
-    ck_assert_int_eq(call(WIRE_KV_GET, "a", span_text("")), SMR_NOT_NOW);
     sweep("a");
+    ck_assert_int_eq(call(WIRE_KV_GET, "a", span_text("")), SMR_NOT_NOW);
     struct wire_writer part = {0};
     replicas[1].ops->freeze(replicas[1].self, &part);
     ck_assert_uint_eq(part.data[1], 1); /* its record is there */

@@ -78,7 +78,7 @@ static enum wire_status prepare(uint64_t number)
 {
     struct wire_writer part = {0}, body = {0};
     wire_check_encode(&check, &part);
-    wire_try_encode(&(struct wire_try){{2, 1, number}, true, wire_writer_span(&part)}, &body);
+    wire_try_encode(&(struct wire_try){{2, 1, number}, true, wire_writer_span(&part), 0}, &body);
     wire_writer_free(&part);
     enum wire_status status = send(WIRE_KV_TRY, &body);
     two_restart(SOURCE);

@@ -53,7 +53,7 @@ static enum wire_status call(uint32_t at, enum wire_kv_op op)
 static enum wire_status try(uint32_t at, struct wire_deal deal, bool patient)
 {
     struct buf *part = wire_writer_take(&value);
-    wire_try_encode(&(struct wire_try){deal, patient, buf_span(part)}, &value);
+    wire_try_encode(&(struct wire_try){deal, patient, buf_span(part), 0}, &value);
     buf_unref(&part);
     return call(at, WIRE_KV_TRY);
 }
@@ -195,12 +195,13 @@ static enum wire_status try_reads(const char *keys, uint64_t number)
     return try(WHOLE, (struct wire_deal){.reign = 1, .number = number}, true);
 }
 
-/* The TTL of "k" makes its lock exclusive. A waiting part reserves its other keys until the lock
- * counts as stuck. */
+/* Without HOT_KEYS the TTL of "k" makes its lock exclusive. A waiting part keeps others from its
+ * keys until the lock counts as stuck. */
 TEST_LOOP(test_key_at_each_position_locks_waits_and_joins_the_lock_queue, 0, 6 * 6)
 {
     char holder[] = "abcdef", waiter[] = "uvwxyz";
     holder[_i / 6] = waiter[_i % 6] = 'k';
+    moment.features &= ~(uint64_t)WIRE_FEATURE_HOT_KEYS;
     put_with_ttl(WHOLE, span_text("k"));
     ck_assert_int_eq(try_reads(holder, 1), WIRE_STATUS_OK);
     moment.log_time_ms += WIRE_DEAL_STUCK_MS - 1;

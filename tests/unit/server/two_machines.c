@@ -154,7 +154,7 @@ enum wire_tried two_try(uint64_t number, struct span key)
     size_t which;
     const struct wire_effect get = {.kind = WIRE_EFFECT_GET, .key = two_key(false, 999)};
     wire_check_encode(&(struct wire_check){.effect_count = 3, .effects = {get, put, get}}, &part);
-    wire_try_encode(&(struct wire_try){{2, 1, number}, false, wire_writer_span(&part)}, &body);
+    wire_try_encode(&(struct wire_try){{2, 1, number}, false, wire_writer_span(&part), 0}, &body);
     call_with(SOURCE, WIRE_KV_TRY, &body);
     wire_tried_open(wire_writer_span(&sides[SOURCE].answer), &said, &outcome, &which);
     wire_writer_free(&part);

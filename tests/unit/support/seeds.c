@@ -422,7 +422,7 @@ void seed_tried(struct wire_random *random, struct wire_writer *out)
         wire_checked_begin(&checked, said == WIRE_TRIED_YES ? WIRE_CHECK_HELD : WIRE_CHECK_NOT_HELD, 0, 1);
         wire_checked_add(&checked, &(struct wire_item){.found = true, .version = random_u64(random)});
     }
-    wire_tried_encode(said, wire_writer_span(&checked), out);
+    wire_tried_encode(said, wire_writer_span(&checked), (struct wire_dependencies){0}, out);
     wire_writer_free(&checked);
 }
 

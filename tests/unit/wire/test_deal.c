@@ -69,7 +69,8 @@ TEST(test_answer_to_try_has_items_unless_it_is_busy)
         for (int full = 0; full < 2; full++) {
             wire_writer_clear(&body);
             wire_tried_encode((enum wire_tried)i,
-                              full ? wire_writer_span(&items) : span_of(NULL, 0), &body);
+                              full ? wire_writer_span(&items) : span_of(NULL, 0),
+                              (struct wire_dependencies){0}, &body);
             struct wire_reader in =
                 wire_tried_open(wire_writer_span(&body), &said, &outcome, &which);
             bool right =
@@ -221,9 +222,9 @@ TEST(test_bytes_of_deals_stay_as_they_are)
                                          .effects = span_text("h"),
                                          .items = span_text("i"),
                                          .part = span_text("p")};
-    wire_try_encode(&(struct wire_try){deals[0], true, span_text("p")}, &body);
+    wire_try_encode(&(struct wire_try){deals[0], true, span_text("p"), 0}, &body);
     REQUIRE_BYTES("\x95\xcc\xff\x07\xcd\x01\x2c\xc3\xc4\x01p");
-    wire_tried_encode(WIRE_TRIED_NO, span_text("k"), &body);
+    wire_tried_encode(WIRE_TRIED_NO, span_text("k"), (struct wire_dependencies){0}, &body);
     REQUIRE_BYTES("\x92\x01\xc4\x01k");
     wire_decide_encode(&decision, &body);
     REQUIRE_BYTES("\x9c\x07\x08\x01\x02\x00\xcc\x80\x01\x05\xc4\x01g\xc4\x01h\xc4\x01i\xc4\x01p");
