@@ -114,16 +114,25 @@ def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
 
 @pytest.mark.slow
 def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
-    """Some of them keep its keys at all times; it waits only for those from before its question."""
+    """Some of them keep its keys at all times; it waits only for those from before its question.
+
+    The writer may be several pages ahead. Beyond that it only locks keys: no sync can keep up with a growing backlog."""
     with place.cluster(1, 2, 3) as cluster:
         said, _ = python("""
             import itertools, os, signal, sys, threading, madkv
             kv, busy = madkv.Client(sys.argv[1]), threading.Event()
+            mirror = {}
             def load():
+                written = 0
                 for number in itertools.count():
+                    writes = written < 800 + min(int(mirror.get(f"0{key}", 0)) for key in "abcdefgh")
                     check = madkv.Check()
                     for key in "abcdefgh":
-                        check.put(f"{number % 200}{key}", "1")
+                        if writes:
+                            check.put(f"{written % 200}{key}", f"{written:0300}")
+                        else:
+                            check.delete(f"absent{number % 200}{key}")
+                    written += writes
                     kv.start_check(check)
                     if number >= 60:
                         kv.wait()
