@@ -116,7 +116,7 @@ def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
 def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
     """Some of them keep its keys at all times; it waits only for those from before its question.
 
-    The writer may be several pages ahead. Beyond that it only locks keys: no sync can keep up with a growing backlog."""
+    The writer may be several pages ahead. Beyond that it only locks keys: no sync keeps up with a growing backlog."""
     with place.cluster(1, 2, 3) as cluster:
         said, _ = python("""
             import itertools, os, signal, sys, threading, madkv
