@@ -19,8 +19,8 @@ enum {
     KEYS_MAX = WIRE_SMALL_CHECK_KEYS_MAX, /* of a reservation, and of a member */
     GATHER_PASSES = 2,                    /* a request may share keys only with a later one */
 };
-/* After a reservation has failed, the requests run alone for so long. So an old, silent or stuck
- * partition holds up only those that need it. */
+/* After a reservation has failed, the requests run alone for so long. Meanwhile an old, silent or
+ * stuck partition holds up only those that need it. */
 #define REST (2 * WIRE_SECOND)
 
 /* --- keys ------------------------------------------------------------------------------------- */

@@ -25,9 +25,8 @@
 
 #define NEWEST (UINT64_MAX / 2) /* the highest slot that a message can hold */
 
-enum {
-    IDLE_TURNS = 8
-}; /* a digest that a peer has confirmed is compared once in so many repeats */
+/* A replica compares a digest that a peer has confirmed once in so many repeats. */
+enum { IDLE_TURNS = 8 };
 
 /* --- asking and answering --------------------------------------------------------------------- */
 

@@ -111,7 +111,7 @@ static void add_reason(struct smr_lag *self, wire_time now, enum smr_lag_reason 
         self->own_until[reason] = until;
 }
 
-/* Clients cannot show that they call an API which is stuck. */
+/* A stuck API reports no calls, so a long wait ends the rest, too. */
 static void doubt(struct smr_lag *self, wire_time now)
 {
     wire_time wait = wire_time_max(smr_waits_longest(&self->threads, now, 1),
