@@ -31,7 +31,7 @@ def test_benchmark_logs_what_scripts_parse(place):
             output = run_tool("course/benchmark", "p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH),
                               joined=True).succeeded()
             require(log_of(f"bench-3-{workload}-{given}") == output, "the log is not what was said")
-            require(f"{CALLS_EACH} calls each, server_rf 1\n" in output and output.startswith(
+            require(f"{CALLS_EACH} calls each, server_rf 1, protocol multipaxos\n" in output and output.startswith(
                 "the service has server_rf 1; 5 was given, and names the log\n" if given == "5" else "YCSB"), output)
             require("PARTIAL" not in output and "ERRORS" not in output, output)
             results = bench_results(output)

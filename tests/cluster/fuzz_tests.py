@@ -52,7 +52,8 @@ def test_fuzz_fails_when_a_client_dies(place):
             os.kill(clients[2], signal.SIGKILL)
             output = output_of(process, EXIT_FAILED)
         require(fuzz_verdict(output) == "FAILED", output)
-        require("; server_rf 1, crashing no" in output and "has server_rf 1; 3 was given" in output, output)
+        require("; server_rf 1, protocol multipaxos, crashing no" in output
+                and "has server_rf 1; 3 was given" in output, output)
 
 
 def test_fuzz_leaves_no_client_behind(place):

@@ -129,13 +129,27 @@ def test_report_names_the_bonus_parts_in_few_words(place):
     _, text = report(place, "--no-plots")
     bonus = text.partition("### The bonus parts\n")[2].partition("\n### ")[0]
     require(re.findall(r"^- \*\*(.*)\.\*\*", bonus, re.M) == [
-        "Replicated managers", "Chain replication", "Recovery and re-joining", "Snapshots and log compaction",
-        "Read leases"], bonus)
+        "Replicated managers", "Chain replication", "Raft", "QuePaxa", "Recovery and re-joining",
+        "Snapshots and log compaction", "Read leases", "Reconfiguration", "Transactions"], bonus)
     for project in ("p1", "p2", "p3"):
         for _, file in Spec(project).data["sections"]:
             for point in re.split(r"\n\s*\n|\n(?=- |\d+\. |\|)|\|", Spec(project).text(file)):
                 count = len(re.findall(r"[a-z)`*][.?!](?:\s|$)", point))
                 require(count <= 4, f"{project}/{file} has {count} sentences: {point}")
+
+
+def test_report_names_the_protocol_that_ran(place):
+    """By the logs, whatever the environment says now; and each run that used another one."""
+    can(place)
+    require("No log names the protocol" in report(place, "--no-plots")[1], "it has guessed")
+    runs = Spec("p3").runs
+    for run in runs:
+        put_log(place, run.log_name, "protocol quepaxa\n" + run.log(place.path("logs")))
+    _, text = report(place, "--no-plots", MADKV_PROTOCOL="chain")
+    require("In all runs of this report, the partitions used QuePaxa." in text, text)
+    put_log(place, runs[0].log_name, runs[0].log(place.path("logs")).replace("quepaxa", "raft"))
+    _, text = report(place, "--no-plots")
+    require(f"In {len(runs) - 1} of {len(runs)} runs" in text and f"`{runs[0].recipe}` used Raft" in text, text)
 
 
 def test_report_has_a_place_for_the_members_names(place):
@@ -353,6 +367,7 @@ def test_report_offers_the_runs_on_a_terminal(place):
 def test_report_makes_runs_for_real(_place):
     """A benchmark of each project, on a service of its own; flushes are counted where there is a disk."""
     group = {"kind": "bench", "calls": 60, "seconds": 1}
+    os.environ["MADKV_PROTOCOL"] = "raft"
     for project, service, words in (("p1", "single", {"nclis": ["2"], "wload": ["c"]}),
                                     ("p2", "partitioned", {"nclis": ["2"], "wload": ["b"],
                                                            "nservers": ["2"]}),
@@ -364,6 +379,7 @@ def test_report_makes_runs_for_real(_place):
         result = run.read(directory)
         require(result["calls_each"] == 60 and sum(
             kind["ops"] for kind in result["types"].values()) == 120, f"{result}")
+        require(spec.logs.protocol(run.log(directory)) == {"p3": "Raft"}.get(project), run.log(directory))
         outside = result["outside"]
         if project != "p1" and runner.measured.flush_library():
             require(outside["commits"] > 0 and outside["flushes"] >= 0.95 * outside["commits"], f"{result}")

@@ -155,6 +155,8 @@ static wire_slot slot_of(const struct wire_message *message)
         return message->accept.slot;
     case WIRE_MESSAGE_APPEND:
         return message->append.slot;
+    case WIRE_MESSAGE_RECORD:
+        return message->record.slot;
     default:
         return 0;
     }

@@ -21,8 +21,9 @@ static const struct sim_step adopt_value[] = {
     {.writes = true,
      UNTIL_ANSWER,
      .caption = "s0.0 leads ballot 1.0, and the client c0 writes a←v1. A value is chosen once a "
-                "majority has accepted it in one ballot. So slot 4 is chosen, and c0 gets its "
-                "answer. The followers learn that from the next heartbeat.",
+                "majority has accepted it in one ballot; each flushes it to disk (▪) before it "
+                "says so. So slot 4 is chosen, and c0 gets its answer. The followers learn that "
+                "from the next heartbeat.",
      .source = "smr/paxos/proposer.c"},
     {UNTIL_APPLIES(2, 4), .linger = 20 * WIRE_MS},
     {.limits = {[2] = 4},
@@ -51,7 +52,8 @@ static const struct sim_step adopt_value[] = {
      .candidate = 2,
      UNTIL_SENDS(1, PROMISE),
      .linger = WIRE_MS / 2,
-     .caption = "s0.1 sends promise, and reports that it accepted v2 in ballot 1.0. Any two "
+     .caption = "s0.1 flushes its promise to disk (◆), so that no crash can undo it. Only then "
+                "s0.1 sends promise, and reports that it accepted v2 in ballot 1.0. Any two "
                 "majorities share a replica, so if a value was chosen, one of the promises "
                 "reports it.",
      .source = "smr/paxos/acceptor.c"},
@@ -101,7 +103,9 @@ static const struct sim_step figure_8[] = {
      UNTIL_HOLDS(4, 5),
      .linger = WIRE_MS,
      .caption = "(b) s0.0 is down. After a trial round (ask_vote), s0.4 leads term 2 with the "
-                "votes of s0.2 and s0.3, which never saw v2. A new leader begins with a no-op, "
+                "votes of s0.2 and s0.3, which never saw v2. Like each voter, s0.2 flushes its "
+                "vote to disk (◆) before it sends it, so it cannot vote twice after a crash. A "
+                "new leader begins with a no-op, "
                 "but the network loses all copies. Only s0.4 holds the no-op of term 2 in slot 5.",
      .source = "smr/raft/acceptor.c"},
     {.down = REPLICA(0), .candidate = 4, .limits = {4, 4, 4, 4, 0}, .linger = 20 * WIRE_MS},
@@ -269,6 +273,56 @@ static const struct sim_step no_leader[] = {
      .source = "smr/quepaxa/recorder.c"},
 };
 
+/* The same paper. Which proposal wins depends on the seed. */
+static const struct sim_step two_proposals[] = {
+    {UNTIL_LEADS(0, 1), .linger = 150 * WIRE_MS},
+    {.writes = true, UNTIL_ANSWER},
+    {UNTIL_APPLIES(2, 7), .linger = 20 * WIRE_MS},
+    {.down = REPLICA(0),
+     .limits = {0, 7, 7},
+     .writes = true,
+     .timeout = 15 * WIRE_MS,
+     UNTIL_HOLDS(1, 8),
+     .linger = WIRE_MS,
+     .caption = "The leader s0.0 is down, and c0 writes a←v2 through s0.1. So s0.1 proposes v2 in "
+                "slot 8, but the network loses the copy for s0.2. Only s0.1 holds v2 in slot 8. "
+                "Its recorder has drawn a random priority for it, the number beside “p0”, and has "
+                "flushed both to disk (▪).",
+     .source = "smr/quepaxa/recorder.c"},
+    {.down = REPLICA(0),
+     .cut_off = REPLICA(1),
+     UNTIL_HOLDS(2, 8),
+     .linger = WIRE_MS,
+     .caption = "s0.1 is cut off for a moment, so s0.2 tries to take over, too. It has no call to "
+                "propose. Only s0.2 holds the no-op in slot 8, with another random priority. Now "
+                "two proposals compete for one slot, and slot 8 is not decided.",
+     .source = "smr/quepaxa/hedging.c"},
+    {.down = REPLICA(0),
+     .limits = {[1] = 7},
+     UNTIL_SENDS(2, RECORDED),
+     .linger = 3 * WIRE_MS / 4,
+     .caption = "s0.1 is connected again and repeats its request, so the two proposals meet at the "
+                "recorder of s0.2. A Paxos acceptor would refuse one proposer, and the two could "
+                "interrupt each other for ever. A recorder refuses neither: in phase 0 it keeps "
+                "the first proposal that it got, and s0.2 reports its own proposal to s0.1.",
+     .source = "smr/quepaxa/recorder.c"},
+    {.down = REPLICA(0),
+     UNTIL_SENDS(2, RECORDED),
+     .linger = 3 * WIRE_MS / 4,
+     .caption = "s0.1 has now seen both proposals. It adopts the one with the higher priority, "
+                "even if that is its rival's, and spreads it in phase 1. Both logs now show the "
+                "higher number. s0.2 would adopt the same one, so rivals do each other's work.",
+     .source = "smr/quepaxa/phases.c"},
+    {.down = REPLICA(0),
+     UNTIL_APPLIES(1, 8),
+     .caption = "In phase 2 nothing better turns up, so slot 8 is decided. Why are priorities "
+                "random? A round can fail if the best proposal reaches only some replicas in time. "
+                "With fixed priorities, one slow link could cause that in every round. A random "
+                "best one is among the timely majority at least half of the time, so no timeout "
+                "is needed. With another seed, the other proposal may win.",
+     .source = "smr/quepaxa/phases.c"},
+};
+
 const struct sim_scene sim_scenes[] = {
     {.name = "adopt_value",
      .title = "Paxos: a proposer must adopt an accepted value",
@@ -296,5 +350,10 @@ const struct sim_scene sim_scenes[] = {
      .protocol = WIRE_PROTOCOL_QUEPAXA,
      .replicas = 3,
      STEPS(no_leader)},
+    {.name = "two_proposals",
+     .title = "QuePaxa: two proposals meet at a recorder",
+     .protocol = WIRE_PROTOCOL_QUEPAXA,
+     .replicas = 3,
+     STEPS(two_proposals)},
     {0},
 };

@@ -29,8 +29,9 @@ struct record {
 };
 
 struct log {
-    struct record *records; /* by slot, below SIM_SLOTS_MAX */
-    wire_slot highest;      /* no record was told of a later slot */
+    struct record *records;      /* by slot, below SIM_SLOTS_MAX */
+    wire_slot highest;           /* no record was told of a later slot */
+    struct wire_ballot promised; /* on the disk, as last told */
 };
 
 struct trace_state {
@@ -173,12 +174,29 @@ static void tell_record(const struct sim *sim, const struct sim_node *node, wire
     trace_close(sim);
 }
 
+/* QuePaxa and chains have no elections, and a wiped disk has promised nothing. */
+static void compare_promise(const struct sim *sim, const struct sim_node *node,
+                            struct wire_ballot promised)
+{
+    struct wire_ballot *told = &sim->trace->state->logs[node->index].promised;
+    enum wire_protocol protocol = sim->groups[node->group_index].protocol;
+    bool is_new = ballot_less(*told, promised);
+    *told = promised;
+    if (!is_new || protocol == WIRE_PROTOCOL_QUEPAXA || protocol == WIRE_PROTOCOL_CHAIN)
+        return;
+    struct json *json = trace_open(sim, "promised");
+    json_text_member(json, "node", node->name);
+    trace_ballot_member(json, "ballot", promised);
+    trace_close(sim);
+}
+
 static void compare_log(const struct sim *sim, const struct sim_node *node)
 {
     struct log *log = &sim->trace->state->logs[node->index];
     struct wire_hard_state state = {0};
     wire_slot highest = 0;
     node->dir.log.ops->load(node->dir.log.self, &state, &highest);
+    compare_promise(sim, node, state.promised);
     if (log->highest < highest)
         log->highest = highest;
     for (wire_slot slot = state.cut + 1; slot <= log->highest && slot < SIM_SLOTS_MAX; slot++) {

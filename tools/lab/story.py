@@ -110,7 +110,8 @@ SIZES = {"nservers": len, "server_rf": lambda partitions: len(partitions[0]["rep
 
 
 def size_of_service(name, given, managers):
-    """The parameter as the running service has it, for a log; says so in a line if another one was given."""
+    """The parameter as the running service has it, for a log; says so in a line if another one was given. A replicated
+    service's protocol follows it."""
     status = local.read_status(managers) or {"groups": []}
     partitions = [group for group in status["groups"] if group["group"] != "m"]
     if not partitions:
@@ -119,7 +120,8 @@ def size_of_service(name, given, managers):
     size = SIZES[name](partitions)
     if str(size) != given:
         say(f"the service has {name} {size}; {given} was given, and names the log")
-    return f"{name} {size}"
+    protocols = {replica.get("figures", {}).get("replica.protocol") for replica in partitions[0]["replicas"]} - {None}
+    return f"{name} {size}" + (f", protocol {protocols.pop()}" if name == "server_rf" and protocols else "")
 
 
 def words_of(allowed):

@@ -8,6 +8,7 @@ A line that begins with @ in a text is replaced:
     @outside NAME   flushes, commits, processor time and memory of the runs of that plot
     @verdicts NAME  what the runs of group NAME (fuzz or testcase) came to
     @machine        the machine, and what it can do at all
+    @protocol       the protocol that the runs used, by their logs
 
 The names of the group's members (members.md) stand below the title. Runs that are missing are named there,
 with the recipes that make them.
@@ -137,6 +138,19 @@ class Document:
             verdict = self.results.get(run.kind, run.words) or f"missing: `{run.recipe}`"
             rows.append("| " + " | ".join([*run.words, verdict]) + " |")
         return "\n".join(rows)
+
+    def _insert_protocol(self):
+        named = sorted(((name, runs) for name, runs in self.results.protocols.items() if name),
+                       key=lambda pair: -len(pair[1]))
+        if not named:
+            return "*No log names the protocol that ran.*"
+        (name, runs), *others = named
+        if len(self.results.protocols) == 1:
+            return f"**In all runs of this report, the partitions used {name}.**"
+        lines = [f"**In {len(runs)} of {len(self.results.found)} runs, the partitions used {name}.**", ""]
+        lines += [f"- `{run.recipe}` used {other}." for other, some in others for run in some]
+        lines += [f"- The log of `{run.recipe}` names no protocol." for run in self.results.protocols.get(None, [])]
+        return "\n".join(lines)
 
     def _insert_machine(self):
         facts = read_facts(self.results.directory)

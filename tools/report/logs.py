@@ -17,6 +17,7 @@ OUTSIDE = re.compile(rf"Outside: flushes (\d+), commits (\d+), server CPU {NUMBE
 FUZZ_RESULT = re.compile(r"Fuzz testing result:.*\b(PASSED|FAILED|UNFAIR)\s*$", re.M)
 TEST_RESULT = re.compile(r"^(?:Testcase \d+: (PASSED|FAILED)|(As promised)|(The demonstration failed))",
                          re.M)
+PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "quepaxa": "QuePaxa", "chain": "chain replication"}
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 
 
@@ -28,6 +29,12 @@ def outside_line(flushes, commits, cpu_s, rss_bytes):
     """What was counted outside the servers, as a line behind a bench log."""
     return (f"Outside: flushes {flushes}, commits {commits}, server CPU {cpu_s:.2f} s, "
             f"resident {rss_bytes / 1e6:.1f} MB")
+
+
+def protocol(text):
+    """Returns the name of the protocol that ran, or None: the course's own tools do not log it."""
+    found = re.search(rf"\bprotocol ({'|'.join(PROTOCOLS)})\b", text)
+    return found and PROTOCOLS[found[1]]
 
 
 def phase(lines):

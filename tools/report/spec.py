@@ -73,15 +73,18 @@ class Run:
         replicas = int(named.get("server_rf", self.project != "p1"))    # that write to disks
         return START_S + self.group["calls"] / 1e6 * operation_us(named["wload"], int(named["nclis"]), replicas)
 
-    def read(self, directory):
-        """Its result. logs.LogError: there is no whole log; the text says why."""
+    def log(self, directory):
+        """Returns the text of its log, or raises logs.LogError."""
         path = os.path.join(directory, self.log_name)
         try:
             with open(path, encoding="utf-8", errors="replace") as file:
-                text = file.read()
+                return file.read()
         except FileNotFoundError:
             raise logs.LogError("there is no log") from None
-        return PARSERS[self.kind](text, self.group.get("calls_min", 0))
+
+    def read(self, directory):
+        """Its result. logs.LogError: there is no whole log; the text says why."""
+        return PARSERS[self.kind](self.log(directory), self.group.get("calls_min", 0))
 
 
 def operation_us(wload, clients, replicas):
@@ -128,9 +131,11 @@ class Results:
         self.directory = directory
         self.found, self.missing = {}, []   # (kind, words): result; (run, why)
         self.newest = self.oldest = None    # when logs were written
+        self.protocols = {}                 # the runs, by the name of their protocol or by None
         for run in spec.runs:
             try:
                 self.found[run.kind, run.words] = run.read(directory)
+                self.protocols.setdefault(logs.protocol(run.log(directory)), []).append(run)
                 self._note_time(os.path.getmtime(os.path.join(directory, run.log_name)))
             except logs.LogError as why:
                 self.missing.append((run, str(why)))

@@ -42,6 +42,7 @@ class Lane {
         this.writes = [];       // its events "slot"
         this.slots = new Map(); // the same, by slot
         this.ends = [];         // {us, slot}: the highest slot on its disk from then on
+        this.promises = [];     // its events "promised"
         this.calls = [];
     }
 
@@ -148,6 +149,9 @@ class Run {
             break;
         case "slot":
             this.readSlot(event, this.lane(event.node));
+            break;
+        case "promised":
+            this.lane(event.node).promises.push(event);
             break;
         case "chosen":
             this.lane(event.node).group.choices.push(event);

@@ -15,7 +15,7 @@ TOP = os.path.normpath(os.path.join(HERE, "..", "..", ".."))
 SIMULATOR = os.path.join(TOP, ".build", "rel", "tests", "sim", "madkv-sim")
 SCRIPTS = ("common.js", "model.js", "words.js", "story.js", "timeline.js", "logs.js", "panels.js", "player.js")
 SECOND = 1_000_000
-SCENES = ("adopt_value", "figure_8", "lose_middle", "no_leader")  # of tests/sim/sim_scene_steps.c
+SCENES = ("adopt_value", "figure_8", "lose_middle", "no_leader", "two_proposals")  # of tests/sim/sim_scene_steps.c
 SCENE_MARGIN = 5_000  # microseconds that a scene's page goes on after its last caption
 
 

@@ -321,6 +321,8 @@ class Page(InBrowser):
                 self.assertEqual(self.text(".run:not([hidden]) .caption p"),
                                  f"{number}/{len(captions)} {caption['text']} {caption['source']}")
                 self.assertGreater(self.count(".run:not([hidden]) .label"), 0)
+                if "◆" in caption["text"]:
+                    self.assertGreater(self.count(".run:not([hidden]) .promises:not([d=''])"), 1)
                 self.assertEqual(self.driver.execute_script(OVERLAPS), [], (name, number))
                 self.press("n")
             self.assertEqual(self.now(), captions[-1]["us"])

@@ -74,6 +74,17 @@ class Moment:
                 for node in ("s0.1", "s0.2")]
         return {log[-1] for log in logs} == {max(log[0] for log in logs)}
 
+    def flushes_first(self, node: str, kind: str) -> bool:
+        """Its disk got the ballot in this step, and no later than its message left."""
+        flushed, sent = self.last("promised", node=node), self.sent(node, kind)[-1]
+        return flushed in self.step and flushed["us"] <= sent["us"] and flushed["ballot"] == sent["fields"]["ballot"]
+
+    def reports_rival(self, node: str, proposer: str) -> bool:
+        """It answers with its register, and still holds another batch than the proposer's."""
+        said = next(event["fields"] for event in self.sent(node, "recorded") if event["to"] == proposer)
+        held, asked = (self.last("slot", node=name, slot=said["slot"]) for name in (node, proposer))
+        return held["ballot"].startswith(f"{said['summary']}.") and held["batch"] != asked["batch"]
+
     def outcome(self) -> Optional[str]:
         return self.last("answer", call=self.last("call")["call"]).get("outcome")
 
@@ -94,6 +105,8 @@ CLAIMS: dict[str, Callable[..., object]] = {
         any(node in link for link in now.last("links")["cut"]) == (word == "cut off"),
     r"(?<!better )[Ii]n phase (\d)": lambda now, phase:
         [event for event in now.step if event.get("type") == "record"][-1]["fields"]["step"] == 4 + int(phase),
+    rf"({NODE}) flushes its (promise|vote) to disk": Moment.flushes_first,
+    rf"({NODE}) reports its own proposal to ({NODE})": Moment.reports_rival,
     r"Both logs now show the higher number": Moment.have_best_priority,
     rf"hedges: it sends a copy of its call to ({NODE})": lambda now, node: now.sent("c0", "request")[-1]["to"] == node,
     rf"({NODE}) is back": lambda now, node: now.last("state", node=node)["role"] != "down",
@@ -138,6 +151,11 @@ def test_scene_has_two_writes_in_one_slot_each_and_the_words_of_its_protocol(nam
         assert pathlib.Path(page.TOP, caption["source"]).is_file()
         places = {(now.content(event), event["slot"]) for event in now.events if event["event"] == "slot"}
         assert sorted(value for value, _ in places if value not in (None, "no-op")) in (["v1"], ["v1", "v2"])
+
+
+def test_each_of_two_proposals_wins_with_some_seed() -> None:
+    ends = [Moment(runs_of("two_proposals", seed)[0]) for seed in range(1, 25)]
+    assert {end.content(end.last("chosen", node="s0.1", slot=8)) for end in ends} == {"v2", "no-op"}
 
 
 def test_figure_8_marks_the_stages_of_the_paper() -> None:

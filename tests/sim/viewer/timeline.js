@@ -152,13 +152,19 @@ class Timeline {
         return [x, Math.max(1, Math.min(this.width + 2, this.x(until)) - x)];
     }
 
+    // Returns the x of each mark for these writes to a disk, and keeps texts away from there.
+    diskPlaces(events, y, size) {
+        const shown = this.right - this.left > WRITES_SPAN ? []
+            : events.slice(countUpTo(events, this.left), countUpTo(events, this.right));
+        const places = [...new Set(shown.map(({us}) => Math.round(this.x(us) / 2) * 2))];
+        this.taken.push(...places.map(x => ({x: x - size / 2, y, width: size, height: size})));
+        return places;
+    }
+
     replicaLane(lane) {
         const y = this.middles.get(lane);
         const parts = [svg("path", {"class": "lane", "d": `M0 ${y}H${this.width}`})];
-        const writes = this.right - this.left > WRITES_SPAN ? []
-            : lane.writes.slice(countUpTo(lane.writes, this.left), countUpTo(lane.writes, this.right));
-        const places = new Set(writes.map(({us}) => Math.round(this.x(us) / 2) * 2));
-        this.taken.push(...[...places].map(x => ({x: x - 2.5, y, width: 5, height: 5})));
+        const [writes, promises] = [this.diskPlaces(lane.writes, y, 5), this.diskPlaces(lane.promises, y, 12)];
         for (let i = Math.max(0, countUpTo(lane.roles, this.left) - 1); i < countUpTo(lane.roles, this.right); i++) {
             const {us, role, ballot, paused} = lane.roles[i];
             const [x, width] = this.extent(us, i + 1 < lane.roles.length ? lane.roles[i + 1].us : this.right);
@@ -169,7 +175,8 @@ class Timeline {
                 this.place(text, needed => BAND_TEXT_PLACES.filter(by => by + needed <= width).map(by => ({x: x + by, y}))));
             }
         }
-        return [...parts, svg("path", {"class": "writes", "d": [...places].map(x => box(x - 2.5, y - 2.5, 5, 5)).join("")})];
+        return [...parts, svg("path", {"class": "writes", "d": writes.map(x => box(x - 2.5, y - 2.5, 5, 5)).join("")}),
+            svg("path", {"class": "promises", "d": promises.map(x => `M${x - 6} ${y}l6 -6l6 6l-6 6z`).join("")})];
     }
 
     clientLane(lane, view) {

@@ -142,6 +142,12 @@ function slotText(run, {node, slot, batch, ballot, damaged}) {
     return `${node} has slot ${slot} on its disk: ${batchText(run, batch)}, ${stampText(run.lane(node).group, ballot)}.`;
 }
 
+// Raft stores its term together with its vote in that term.
+function promisedText(group, {node, ballot}) {
+    const what = ballotText(group, ballot);
+    return `${node} has ${group.protocol === "raft" ? `${what} and its vote` : `its promise for ${what}`} on its disk.`;
+}
+
 // The text of one event; undefined if the story tells it, or if it changes nothing that the page shows.
 function stepSentence(run, event) {
     switch (event.event) {
@@ -151,6 +157,8 @@ function stepSentence(run, event) {
         return `${event.message.to} gets ${messageName(event.message)} from ${event.message.from}.${meaning(event.message)}`;
     case "slot":
         return slotText(run, event);
+    case "promised":
+        return promisedText(run.lane(event.node).group, event);
     case "chosen":
         return `Slot ${event.slot} is ${PROTOCOLS[run.lane(event.node).group.protocol].chosen}: ${batchText(run, event.batch)}.`;
     case "state":
