@@ -129,7 +129,7 @@ TEST_LOOP(test_replica_in_doubt_votes_in_no_protocol, 0, 2 * WIRE_PROTOCOLS)
     const struct wire_message asks[] = {
         FROM(PROPOSER, 0, ATTACH, .attach = {0}),
         FROM(PROPOSER, 0, PREPARE, .prepare = {BALLOT(4, 0), .from = 1}),
-        FROM(PROPOSER, 1, REQUEST_VOTE, .request_vote = {BALLOT(5, 1)}),
+        FROM(PROPOSER, 1, REQUEST_VOTE, .request_vote = {.ballot = BALLOT(5, 1)}),
         FROM(PROPOSER, 1, BARRIER, .barrier = {0}),
     };
     for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++) {

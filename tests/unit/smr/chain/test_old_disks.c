@@ -209,7 +209,7 @@ TEST(test_disk_from_before_it_joined_keeps_its_epoch_while_a_replica_is_down)
         stand_pass(stand, WIRE_SECOND);
         ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PREPARE), 0);
         ck_assert_uint_gt(stand_count(stand, WIRE_MESSAGE_GREET), 0);
-        stand_feed(stand, FROM(ACCEPTOR, replica, GREETED, .greeted = {ballot}));
+        stand_feed(stand, FROM(ACCEPTOR, replica, GREETED, .greeted = {.ballot = ballot}));
     }
     stand_until(stand, WIRE_MESSAGE_PREPARE);
 }
@@ -238,8 +238,8 @@ static void link_with(wire_slot last, wire_slot chosen)
 
 static void store(wire_slot slot)
 {
-    stand_feed(stand,
-               FROM(ACCEPTOR, 0, STORED, .stored = {ballot, slot}, .payload = batch_of("x")));
+    stand_feed(stand, FROM(ACCEPTOR, 0, STORED, .stored = {.ballot = ballot, .slot = slot},
+                           .payload = batch_of("x")));
     stand_settle(stand);
 }
 
@@ -307,7 +307,9 @@ static void tell(wire_slot chosen, bool has_lease)
     stand_forget(stand);
     stand_until(stand, WIRE_MESSAGE_TAIL_ASK);
     uint64_t round = has_lease ? stand_find(stand, WIRE_MESSAGE_TAIL_ASK)->tail_ask.round : 0;
-    stand_feed(stand, FROM(ACCEPTOR, 0, TAIL_TELL, .tail_tell = {ballot, 2, round, chosen}));
+    stand_feed(stand,
+               FROM(ACCEPTOR, 0, TAIL_TELL,
+                    .tail_tell = {.ballot = ballot, .from = 2, .round = round, .chosen = chosen}));
 }
 
 TEST_LOOP(test_replica_with_more_than_its_chain_neither_learns_nor_joins, 0, 2)
