@@ -40,7 +40,7 @@ extern "C" {
 
 /* The version that a program is compiled against; the one that it runs with, madkv_version says. */
 #define MADKV_VERSION_MAJOR 0
-#define MADKV_VERSION_MINOR 3
+#define MADKV_VERSION_MINOR 4
 #define MADKV_VERSION_PATCH 0
 
 struct madkv; /* a client of one cluster */
@@ -62,7 +62,7 @@ enum madkv_outcome {
 /* Zero is the default of each. Without any addresses those of the managers are taken from MADKV_MANAGER_ADDRS in the
  * environment. */
 struct madkv_options {
-    const char *manager_addrs; /* host:port, comma-separated; any living manager will do */
+    const char *manager_addrs; /* host:port, comma-separated; one that is up leads to the others */
     const char *server_addrs;  /* instead: the replicas of a service that has no managers */
     int64_t timeout_ms;        /* a call gives up after it; 0: never */
     void (*notice)(void *argument, const char *line); /* NULL, or told when the service cannot be
@@ -192,7 +192,7 @@ bool madkv_more(const struct madkv *kv);
  *         puts("somebody else changed it");
  */
 #define MADKV_TRANSACTION_MAX 1024
-#define MADKV_CHECK_MAX 64 /* the limit of servers up to commit 744dade */
+#define MADKV_CHECK_MAX 64 /* the limit of servers up to version 0.3.0 */
 
 enum madkv_guard_kind {
     MADKV_ABSENT,      /* there is no such key */
