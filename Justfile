@@ -254,6 +254,13 @@ sim-scenes folder='.build/scenes':
     @tools/build rel
     @exec tests/sim/viewer/scenes "$@"
 
+# write the reference of Python, C and all flags as HTML, and renew the manual's tables of metrics and limits
+[group('6 pages'), no-exit-message]
+reference *args:
+    @tools/deps reference
+    @tools/build rel
+    @exec tools/docs/reference "$@"
+
 # take the picture of the simulator's page that smr/README.md shows
 [group('6 pages'), no-exit-message]
 sim-picture:

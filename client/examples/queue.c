@@ -9,7 +9,8 @@
  * there is a task)
  *
  * A task is a key, `mail/` and its number, which a counter gave: so the oldest comes first in a
- * scan. Two programs may see the same task there; only one of them removes it. */
+ * scan. Two programs may see the same task there; only one of them removes it. A task can appear
+ * after one with a higher number, so never resume a scan behind the last task that you saw. */
 #include <err.h>
 #include <inttypes.h>
 #include <madkv.h>

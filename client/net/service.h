@@ -50,7 +50,7 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition);
      .variable = "MADKV_MANAGER_ADDRS",                                                            \
      .choice = 1,                                                                                  \
      .argument = "ADDRESSES",                                                                      \
-     .help = "host:port of the managers, comma-separated; any one that lives is enough",           \
+     .help = "host:port of the managers, comma-separated; one that is up leads to the rest",       \
      .text = (managers)},                                                                          \
         {.name = "server_addrs",                                                                   \
          .choice = 1,                                                                              \

@@ -1,6 +1,5 @@
 /* Two optimisations of the leader: batching calls, and skipping its own vote. Neither affects what
- * is chosen: to the protocol in leading.c each looks like a slow message. tools/bench/README.md
- * says what each gains. */
+ * is chosen: to the protocol in leading.c each looks like a slow message. */
 #include "smr/proposer/proposer_state.h"
 
 enum { EAGER_TIME_HEARTBEATS = 10 }; /* at most */

@@ -23,7 +23,7 @@ VOLUME_LIMIT_S = 200.0     # on a slow machine
 FILE_BYTES_MAX = 300e6    # of that log, its tail and what fragments around it
 CHECKPOINTS = 3           # of each replica at least; one that catches up skips some
 ROUNDS = 3                # of killing in the middle of a checkpoint
-# What server/operating.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
+# What tools/docs/sizing.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
 # beside key and value; the tail of its log; so many times --checkpoint_mb; and so much more.
 LIVE_TIMES, RECORD_BYTES, CHECKPOINT_TIMES, MORE_BYTES = 4, 64, 4, 32e6
 BEHIND_TIMES = 12         # likewise, while it catches up

@@ -3,7 +3,6 @@
 Everything here goes through `just`, from the root of the tree, as those programs do.
 """
 
-import glob
 import json
 import os
 import random
@@ -16,6 +15,7 @@ import recipes
 from course_logs import bench_results, fuzz_verdict
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, need_network, say
 from recipes import EXAMPLE, Pipe, Recipes
+from code_blocks import TEXTS
 from lab import cluster as local, network
 from lab.checks import at_once, require, wait_until
 from lab.load import MIX
@@ -369,11 +369,6 @@ def test_a_client_recipe_takes_one_call(place):
                                     (["where", "k"], EXIT_OK, f"s0 s0.0 {address}\n")):
             done = recipes.run("p1::client", address, *words, stdin="PUT k other\n")
             require((done.status, done.stdout) == (status, said), f"{words}: {done.stdout}{done.stderr}")
-
-
-TEXTS = sorted([*glob.glob("**/README.md", root_dir=local.ROOT, recursive=True), "tests/CONTRIBUTING.md",
-                "client/following.md", "client/ranges.md", "server/operating.md", "server/failures.md",
-                "server/links.md"])
 
 
 def recipes_there_are():

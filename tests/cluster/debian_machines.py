@@ -5,17 +5,20 @@ without limits, and cannot write the kernel's settings. The operator has a machi
 """
 
 import contextlib
+import functools
 import glob
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import tempfile
 
-from harness import EXIT_OK, TOOL_TIMEOUT_S, Skip
+import releases
+from harness import EXIT_OK, TOOL_TIMEOUT_S, Skip, in_own_network
 from machines import Machines
-from package_tests import PACKAGES_TIMEOUT_S
+from package_tests import PACKAGES_TIMEOUT_S, QUICK_PACKAGES, packages_locked
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import children, execute, read, write
@@ -23,6 +26,7 @@ from lab.processes import children, execute, read, write
 OPERATOR = "o"
 USER = "ops"   # has a sudo that asks nothing
 IMAGE = os.path.join(local.ROOT, ".build", "debian")
+PACKAGE = "madkv_tested.deb"   # the copy in a test's own directory
 SYSTEM = ["systemd", "systemd-sysv", "dbus", "libpam-systemd", "openssh-server", "sudo"]
 # Runs as process 1. Its parameters: the image, the machine's directory, its control group.
 BOOT = """set -e
@@ -88,11 +92,34 @@ def prepare():
     write(listed, wanted)
 
 
-class DebianMachines(Machines):
-    """Empty machines with the package. The operator's key opens root and USER on each. `prepare` must have run."""
+def on_debian(function):
+    """Like `in_own_network`, but first fetches Debian, which cannot be reached from there."""
+    @functools.wraps(function)
+    def prepared(place):
+        with packages_locked():
+            prepare()
+            shutil.copy(built_package(), place.path(PACKAGE))
+        in_own_network(function)(place)
+    return prepared
 
-    def __init__(self, place, letters):
-        self.package, self.groups = built_package(), ""
+
+def released_package(release):
+    """Builds the package `madkv` of a release, unless it is there, and returns its path."""
+    tree = os.path.join(local.ROOT, ".build", f"package-{release}")
+    pattern = f"{tree}/.build/deb/madkv_*.deb"
+    if not glob.glob(pattern):
+        shutil.rmtree(tree, ignore_errors=True)
+        releases.unpack_source(release, tree)
+        execute([f"{tree}/tools/package/deb"], timeout=PACKAGES_TIMEOUT_S,
+                env={**QUICK_PACKAGES, "GIT_CEILING_DIRECTORIES": os.path.dirname(tree)}).succeeded()
+    return glob.glob(pattern)[0]
+
+
+class DebianMachines(Machines):
+    """Empty machines with the package. The operator's key opens root and USER on each. The test is `on_debian`."""
+
+    def __init__(self, place, letters, package=None):
+        self.package, self.groups = package or place.path(PACKAGE), ""
         super().__init__(place, letters + OPERATOR)
         self.file = place.path(f"{OPERATOR}/home/cluster.hosts")
 
@@ -174,6 +201,9 @@ class DebianMachines(Machines):
 
     def shell(self, letter, command):
         return self.execute(letter, command).succeeded()
+
+    def operate(self, script):
+        return self.execute(OPERATOR, f"bash -exc {shlex.quote(script)}")
 
     def run(self, command, *words, status=EXIT_OK):
         return self.execute(OPERATOR, f"madkv-cluster {command} cluster.hosts {' '.join(words)}").ended_with(status)

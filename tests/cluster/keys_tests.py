@@ -325,7 +325,7 @@ def load_goes_on(place, cluster, name):
 
 @pytest.mark.slow
 def test_running_cluster_gets_rotates_and_loses_keys(place):
-    """The three procedures of tools/keys/README.md, under load."""
+    """The three procedures of tools/docs/credentials.md, under load."""
     directory = make_keys(place)
     required, optional = ["--keys", directory], ["--keys", directory, "--keys_optional"]
     with place.cluster() as cluster:

@@ -1,6 +1,7 @@
 """What `meson install` puts into a directory works from there, without the source tree."""
 
 import contextlib
+import fcntl
 import glob
 import os
 import re
@@ -72,6 +73,8 @@ def test_shared_library_shows_its_own_names_only(place):
     header = read(os.path.join(local.ROOT, "client", "madkv.h"))
     declared = set(re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header, re.M))
     require(names == declared, f"shown, or declared in madkv.h, but not both: {sorted(names ^ declared)}")
+    packaged = set(re.findall(r"madkv_\w+", read(os.path.join(local.ROOT, "tools/package/debian/libmadkv0.symbols"))))
+    require(names == packaged, f"shown, or listed in libmadkv0.symbols, but not both: {sorted(names ^ packaged)}")
     section = Installed.run("readelf", "-d", library)
     require("[libmadkv.so.0]" in section, "the soname is not libmadkv.so.0")
     require("NODELETE" in section, "it can be unloaded while one of its threads looks up a host")
@@ -227,6 +230,9 @@ def test_every_installed_program_is_described(place):
         flags = re.findall(r"^  (?:-\w, )?--([\w-]+)", said, re.M)
         text = read(installed.find(name + ".1")).replace("\\-", "-")
         require(all(f"--{flag}\\fR" in text for flag in flags), f"the page of {name} lacks a flag")
+        require(f"\n{name} " in text.partition(".SH EXAMPLES")[2], f"the page of {name} has no example")
+        for command in re.findall(r"^  (madkv-admin \w+)", said, re.M):
+            require(f".SS {command} " in text, f"the page of {name} does not explain {command}")
         completions = f"""
 . {installed.find(name + ".bash")}
 COMP_WORDS=({name} --) COMP_CWORD=1
@@ -373,6 +379,15 @@ def programs_in(place, root):
 
 @pytest.mark.slow
 @pytest.mark.early
+@contextlib.contextmanager
+def packages_locked():
+    """Each build of the packages empties .build/deb, so the tests take turns there."""
+    with open(os.path.join(local.ROOT, "tools", "package", "deb"), "rb") as turn:
+        fcntl.flock(turn, fcntl.LOCK_EX)
+        yield
+
+
+@packages_locked()
 def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     """lintian finds no error; they work where there is nothing but what they say they need. Programs say the version of
     their package, which is that of the tree."""

@@ -205,8 +205,8 @@ def test_time_left_is_right_within_a_third(place):
 
 
 def test_archive_for_handing_in_holds_no_data(place):
-    """The command of tools/just/README.md, in a small tree with all that a group's work leaves there."""
-    with open(os.path.join(local.ROOT, "tools/just/README.md"), encoding="utf-8") as file:
+    """The command of tools/docs/course.md, in a small tree with all that a group's work leaves there."""
+    with open(os.path.join(local.ROOT, "tools/docs/course.md"), encoding="utf-8") as file:
         command = next(line.strip() for line in file if line.startswith("tar -czf ../"))
     kept = ["./README.md", "./.gitignore", "./report/proj3.md", "./report/plots/a.png", "./tools/check/lock.c"]
     dropped = [".git/HEAD", ".build/rel/madkv-server", ".run/cluster.json", "tools/__pycache__/a.pyc",

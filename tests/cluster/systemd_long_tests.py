@@ -3,15 +3,13 @@
 The first run builds the package and fetches Debian, which takes some minutes.
 """
 
-import functools
 import os
 import re
 
 import pytest
 
-import debian_machines
-from debian_machines import OPERATOR, USER, DebianMachines
-from harness import EXIT_FAILED, EXIT_UNHEALTHY, in_own_network
+from debian_machines import OPERATOR, USER, DebianMachines, on_debian
+from harness import EXIT_FAILED, EXIT_UNHEALTHY
 from lab.checks import require, wait_until
 from lab.processes import read, write
 
@@ -27,15 +25,6 @@ print(urllib.request.urlopen("http://127.0.0.1:9466/metrics").read().decode())'"
 pytestmark = pytest.mark.long
 
 
-def on_debian(function):
-    """Like `in_own_network`, but first fetches Debian, which cannot be reached from there."""
-    @functools.wraps(function)
-    def prepared(place):
-        debian_machines.prepare()
-        in_own_network(function)(place)
-    return prepared
-
-
 def pid_of(machines, letter, name):
     return int(machines.shell(letter, f"systemctl show --value --property=MainPID madkv-server@{name}"))
 
@@ -46,7 +35,7 @@ def wait_healthy(machines):
 
 
 def run_units_beside_the_nodes(machines):
-    """With a key, as tools/keys/README.md says."""
+    """With a key, as tools/docs/credentials.md says."""
     machines.shell(OPERATOR, f"scp keys/admin.key {machines.net.hosts['a']}:/etc/madkv/keys")
     for unit in BESIDE:
         folder = f"/etc/systemd/system/{unit}.service.d"

@@ -1,13 +1,5 @@
 """The commands in the pages, run from the text: what a reader copies has to work.
 
-The words behind the three backticks say what a code block holds (tests/style knows them all):
-
-    sh         commands, each of which has to end with status 0
-    sh WHY     commands that no test runs from here: they take `long`, need `root`, or other `hosts`
-    console    commands after `$ `, and exactly what each prints
-    python     a program, which has to end with status 0
-    text       no commands
-
 A page is run from top to bottom as one script, at the top of a copy of the tree, with networks and
 processes of its own: its ports are free, and whatever it starts or kills concerns nothing else.
 """
@@ -16,19 +8,17 @@ import os
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 
 import recipes
-from course_tests import TEXTS
-from harness import EXIT_OK, need_network, say
+from harness import EXIT_OK, TOOL_TIMEOUT_S, need_network, tool
+from package_tests import Installed
+from code_blocks import TEXTS, script, sections
 from lab import cluster as local, network
 from lab.checks import require
-from lab.processes import read
+from lab.processes import execute, read
 
-BLOCK = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
-SAID = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.M)
 BUILD_LIMIT_S = 600.0
 PAGE_LIMIT_S = 600.0   # on a busy machine
 TOLD = 3000  # characters of what a page that failed said last
@@ -36,26 +26,15 @@ TOLD = 3000  # characters of what a page that failed said last
 PREPARE = """ip link set lo up
 for project in p1 p2 p3; do mkdir -p /tmp/madkv-$project; mount -t tmpfs tmpfs /tmp/madkv-$project; done
 """
-
-
-def script(text):
-    """The commands of a page as a script for bash; "" if there are none."""
-    commands = ""
-    for kind, body in BLOCK.findall(text):
-        if kind == "sh":
-            commands += body
-        elif kind == "python":
-            commands += f"PYTHONPATH=client LD_LIBRARY_PATH=.build/rel/client python3 - <<'END'\n{body}END\n"
-        elif kind == "console":
-            commands += "".join(f"diff <({command}) - <<'END'\n{said}END\n" for command, said in SAID.findall(body))
-    return commands
+SCRIPTS = {page: commands for page in TEXTS if (commands := script(read(os.path.join(local.ROOT, page))))}
+PROGRAMS = "tools/docs/programs.md"   # its commands are the installed ones
 
 
 def copy_tree(place):
     """A copy of the tree that is built already."""
     require(recipes.run("build", timeout_s=BUILD_LIMIT_S).status == EXIT_OK, "the build failed")
     tree = place.path("madkv")
-    left_out = shutil.ignore_patterns(".git", ".run", ".build", "__pycache__", "backer.*")
+    left_out = shutil.ignore_patterns(".git", ".run", ".build", ".tutorial", "__pycache__", "backer.*")
     shutil.copytree(local.ROOT, tree, symlinks=True, ignore=left_out)
     shutil.copytree(os.path.join(local.ROOT, ".build", "rel"), os.path.join(tree, ".build", "rel"), symlinks=True)
     with open(os.path.join(tree, ".build", "rel", ".source-root"), "w", encoding="utf-8") as file:
@@ -70,22 +49,48 @@ def run_page(place, tree, commands):
                "--kill-child", "--mount-proc", "--", "bash", "-exc", PREPARE + commands]
     with open(place.path("said"), "w+", encoding="utf-8", errors="replace") as file:
         done = subprocess.run(command, cwd=tree, check=False, timeout=PAGE_LIMIT_S, stdin=subprocess.DEVNULL,
-                              stdout=file, stderr=file, env={**os.environ, "PATH": path})
+                              stdout=file, stderr=file, env={**os.environ, "PATH": path, "SAID": place.path("output")})
         file.seek(0)
         return done.returncode, file.read()
 
 
-@pytest.mark.early
-def test_commands_in_texts_do_what_the_texts_say(place):
-    """Page by page."""
+@pytest.mark.parametrize("page", sorted(SCRIPTS.keys() - {PROGRAMS} | {"README.md"}))
+def test_commands_in_texts_do_what_the_texts_say(place, page):
     need_network()
-    tree = copy_tree(place)
-    pages = {page: script(read(os.path.join(local.ROOT, page))) for page in TEXTS}
-    require("just up" in pages["README.md"], "no commands are found in README.md")
-    for page, commands in pages.items():
-        if commands:
-            began = time.monotonic()
-            status, said = run_page(place, tree, commands)
-            require(status == EXIT_OK, f"{page}: a command ended with {status}:\n{said[-TOLD:]}")
-            say(f"{page}: {time.monotonic() - began:.1f} s")
-            shutil.rmtree(os.path.join(tree, ".run"), ignore_errors=True)
+    status, said = run_page(place, copy_tree(place), SCRIPTS[page])
+    require(status == EXIT_OK, f"a command ended with {status}:\n{said[-TOLD:]}")
+
+
+def test_examples_of_the_manual_pages_run(place):
+    need_network()
+    os.environ.update(PATH=f"{Installed(place).prefix}/bin:{os.environ['PATH']}", XDG_STATE_HOME=place.path("state"))
+    status, said = run_page(place, place.directory, SCRIPTS[PROGRAMS])
+    require(status == EXIT_OK, f"a command ended with {status}:\n{said[-TOLD:]}")
+
+
+def test_runbook_has_an_entry_for_each_problem_and_each_alert_links_to_one(_place):
+    problems = set(re.findall(r'X\(\w+, "(\w+)"', read(os.path.join(local.ROOT, "tools/monitor/trouble.h"))))
+    linked = set()
+    for alert in read(os.path.join(local.ROOT, "tools/monitor/prometheus/alerts.yml")).split("- alert: ")[1:]:
+        link = re.search(r'runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#(.+)"', alert)
+        require(link, f"this alert has no link: {alert}")
+        if link[1] != "".join(f"{{{{ $labels.{label} }}}}" for label in re.findall(r"madkv_(problem|notice)", alert)):
+            linked.add(link[1])
+    entries = {heading: text for heading, text in sections("runbook.md").items() if heading.islower()}
+    require(not (odd := entries.keys() ^ (problems | linked)), f"the runbook lacks these, or nothing leads there: {odd}")
+    for heading, text in entries.items():
+        require("\n**Data:** " in text and "```sh " in text, f"{heading} names no risk, or no command")
+
+
+@pytest.mark.slow
+def test_reference_is_complete_and_its_tables_are_current(place):
+    execute(tool("docs/reference", "--check", place.path("html")), timeout=TOOL_TIMEOUT_S).succeeded()
+    metrics = set(re.findall(r'"(madkv_\w+)"', read(os.path.join(local.ROOT, "tools/monitor/view/render_metrics.c"))))
+    listed = set(re.findall(r"`(madkv_\w+)`", read(os.path.join(local.ROOT, "tools/docs/metrics.md"))))
+    require(metrics == listed, f"the monitor or the page lacks {metrics ^ listed}")
+    links = re.findall(r'href="(.*?)"', read(place.path("html/index.html")))
+    text = re.sub(r"\s|&nbsp;", "", "".join(read(place.path(f"html/{link}")) for link in links))
+    functions = re.findall(r"^\w.*\b(madkv_\w+)\(", read(os.path.join(local.ROOT, "client/madkv.h")), re.M)
+    for words in (*functions, "AsyncClient", "Strictly serializable", "higher than that of each earlier holder",
+                  "--backer_path", "Sessions and addresses are not in the backup"):
+        require(words.replace(" ", "") in text, f"the reference lacks {words!r}")

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/net/key.h"
@@ -83,7 +84,9 @@ static const struct wire_program *describe_all(void)
         assert(size < sizeof more);
     }
     snprintf(more + size, sizeof more - size,
-             "\n`madkv-admin COMMAND --help` explains a command.\n\n%s", exit_statuses);
+             "\n`madkv-admin COMMAND --help` explains a command, and `madkv-admin help` all."
+             "\n\n%s",
+             exit_statuses);
     program.flag_count = flag_count;
     return &program;
 }
@@ -100,6 +103,19 @@ static const struct wire_program *describe(const struct admin_command *command)
     program.rest = command->arguments[0] == '\0' ? NULL : command->arguments;
     program.flag_count = flag_count;
     return &program;
+}
+
+/* Returns the exit status of `madkv-admin help`. */
+static int explain_all(void)
+{
+    size_t common_count = flag_count;
+    wire_flags_print_help(describe_all());
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        flag_count = common_count;
+        putchar('\n');
+        wire_flags_print_help(describe(commands[i]));
+    }
+    return fflush(stdout) == 0 && !ferror(stdout) ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }
 
 /* --- the command line ------------------------------------------------------------------------- */
@@ -146,6 +162,8 @@ static const struct admin_command *take_command(int *argc, char **argv)
         --*argc;
         return commands[i];
     }
+    if (place > 0 && strcmp(argv[place], "help") == 0)
+        exit(explain_all());
     const struct wire_program *program = describe_all();
     int first = wire_flags_parse(program, *argc, argv);
     char names[HELP_BYTES] = "";

@@ -80,8 +80,9 @@ def headline(stores: Results) -> str:
         rounded(stores[store][point]["tput"]) for store in ("madkv", "madkv-credentials") for point in ("c100", "w100"))
     run = stores["madkv"]["w100"]
     return (f"With 100 clients on {stores['madkv']['c100']['records']:,} records of 1 KB, three replicas answered "
-            f"{reads} linearizable reads or {updates} durable updates a second;\n"
-            f"with credentials {keyed_reads} or {keyed_updates}. In runs of {run['seconds']:.0f} s, 99 % of the "
+            f"{reads} linearizable reads or {updates} durable updates a second.\n"
+            f"With encryption they answered {keyed_reads} reads or {keyed_updates} updates. "
+            f"In runs of {run['seconds']:.0f} s, 99 % of the "
             f"updates took at most {rounded(run['p99_us'] / 1000)} ms, and the longest {longest_ms(run)} ms.\n"
             "Replicas and clients shared one machine and one disk.")
 

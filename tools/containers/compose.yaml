@@ -1,4 +1,4 @@
-# Three managers, one partition of three replicas, and madkv-redis, on one machine. README.md has the steps.
+# Three managers, one partition of three replicas, and madkv-redis, on one machine. ../docs/containers.md has the steps.
 
 x-program: &program
   image: ${MADKV_IMAGE:-madkv:1}

@@ -1,4 +1,4 @@
-"""A file of hosts: which machine runs which nodes of a cluster. server/README.md describes it.
+"""A file of hosts: which machine runs which nodes of a cluster. tools/docs/deploying.md describes it.
 
 Whatever the file alone shows to be wrong is reported with its line, before any host is asked.
 """

@@ -136,7 +136,7 @@ class Situation:
         login = self.view.places[name].login
         why = self.view.unreachable.get(login) or f"{login} has no data in {self.view.machines[login].data}{name}"
         way = (f"rebuild them with `{self.goal.apply} --rebuild`" if group == MANAGERS and self.goal.path
-               else "read 'A majority of the disks is lost' in server/failures.md")
+               else "read 'A majority of the disks is lost' in tools/docs/failures.md")
         return self.refuse(f"too few replicas of {group} have their data: {why}; bring the hosts back, correct "
                            f"`data`, or {way}", name)
 
@@ -310,7 +310,7 @@ class Change(Situation):
         if self.goal.may_change and self.goal.keys_line and (self.goal.keys is None) != (mode == NONE):
             has, way = ("no ", "required") if mode == NONE else ("", "none")
             raise self.refuse_keys(f"the cluster has {has}credentials, against this line; correct it, or restart with "
-                                   f"`optional` and then `{way}`, as tools/keys/README.md says")
+                                   f"`optional` and then `{way}`, as tools/docs/credentials.md says")
 
     def _copy_keys(self) -> Step | None:
         """A host without a node of the cluster gets the mode of the others, and so does one that has lost its keys.

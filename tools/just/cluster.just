@@ -1,5 +1,5 @@
 # cluster: the replicated store on several machines, from a file that says who runs what
-# (server/README.md).
+# (tools/docs/deploying.md).
 
 set positional-arguments
 

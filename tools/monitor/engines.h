@@ -1,4 +1,4 @@
-/* Reads the engines of madkv-redis (client/redis/engine/README.md) out of the partitions.
+/* Reads the engines of madkv-redis (tools/docs/engines.md) out of the partitions.
  *
  * Nodes know nothing of engines, so this reads pairs as a client does. Each engine has a pair with
  * a TTL, so a partition without any is not asked. One thread. */

@@ -4,7 +4,7 @@
  * A figure of STATUS that says that something is wrong has a line here. Then everything shows it: a
  * picture is healthy if it has no trouble, its reason is the first one, the JSON lists all, and
  * each is a sample of madkv_problem, for which prometheus/alerts.yml has an alert that needs no
- * change either.
+ * change either. Each needs an entry in tools/docs/runbook.md.
  *
  * Pure. One thread. */
 #ifndef MADKV_MONITOR_TROUBLE_H

@@ -138,7 +138,7 @@ static void print_flag(const struct wire_program *program, const struct wire_fla
     print_remark(program, flag);
 }
 
-static void print_help(const struct wire_program *program)
+void wire_flags_print_help(const struct wire_program *program)
 {
     enum { HELP_TESTING = 1 };
     static const struct wire_flag built_in[] = {
@@ -172,7 +172,7 @@ static void tell_help(const struct wire_program *program) __attribute__((noretur
 
 static void tell_help(const struct wire_program *program)
 {
-    print_help(program);
+    wire_flags_print_help(program);
     exit(WIRE_EXIT_OK);
 }
 

@@ -48,6 +48,9 @@ struct wire_program {
     struct span (*recall)(void);
 };
 
+/* Prints what --help does, and returns. */
+void wire_flags_print_help(const struct wire_program *program);
+
 /* Parses; on anything wrong prints one line and exits with WIRE_EXIT_USAGE; --help and --version print
  * to stdout and exit 0. Returns the index in argv of the first argument after the flags. */
 int wire_flags_parse(const struct wire_program *program, int argc, char **argv);

@@ -1,5 +1,5 @@
 /* madkv-redis --engine NAME: a stock Redis executes the commands, and the cluster is its log
- * (README.md). One thread runs all parts:
+ * (tools/docs/engines.md). One thread runs all parts:
  *
  *     clients - front - uplink ==link== relay - engine (child, keeper)
  *                                         |        |

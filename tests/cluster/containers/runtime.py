@@ -33,7 +33,7 @@ def call(*command, **options):
 
 def commands_below(heading):
     """The code blocks of a section of the page, each as a list of commands."""
-    section = re.search(rf"^#+ {heading}\n(.*?)^#", read(f"{FILES}/README.md"), re.M | re.S)[1]
+    section = re.search(rf"^#+ {heading}\n(.*?)^#", read(f"{FILES}/../docs/containers.md"), re.M | re.S)[1]
     return [block.replace("\\\n", "").splitlines() for block in re.findall(r"```sh hosts\n(.*?)```", section, re.S)]
 
 

@@ -74,6 +74,11 @@ class Moment:
                 for node in ("s0.1", "s0.2")]
         return {log[-1] for log in logs} == {max(log[0] for log in logs)}
 
+    def is_in_phase(self, phase: str) -> bool:
+        """Of the first slot that this step works on. Later slots may have begun anew."""
+        asked = [event["fields"] for event in self.step if event.get("type") == "record"]
+        return [fields["step"] for fields in asked if fields["slot"] == asked[0]["slot"]][-1] == 4 + int(phase)
+
     def flushes_first(self, node: str, kind: str) -> bool:
         """Its disk got the ballot in this step, and no later than its message left."""
         flushed, sent = self.last("promised", node=node), self.sent(node, kind)[-1]
@@ -103,8 +108,7 @@ CLAIMS: dict[str, Callable[..., object]] = {
     rf"({NODE}) (?:dies|is down)": lambda now, node: now.last("state", node=node)["role"] == "down",
     rf"({NODE}) is (cut off|connected again)": lambda now, node, word:
         any(node in link for link in now.last("links")["cut"]) == (word == "cut off"),
-    r"(?<!better )[Ii]n phase (\d)": lambda now, phase:
-        [event for event in now.step if event.get("type") == "record"][-1]["fields"]["step"] == 4 + int(phase),
+    r"(?<!better )[Ii]n phase (\d)": Moment.is_in_phase,
     rf"({NODE}) flushes its (promise|vote) to disk": Moment.flushes_first,
     rf"({NODE}) reports its own proposal to ({NODE})": Moment.reports_rival,
     r"Both logs now show the higher number": Moment.have_best_priority,

@@ -221,7 +221,7 @@ const struct admin_command admin_partitions = {
     .more = "Name each new server, such as s2.0, with the addresses at which it will listen for\n"
             "clients and for its peers. The command prints the lines that start them, and shows\n"
             "the progress. If it is interrupted the cluster goes on; repeat it to watch again,\n"
-            "or with another --rate_mb. The old number takes the change back. With fewer\n"
+            "or with another --rate_mb. To cancel, run it with the previous N. With fewer\n"
             "partitions the command says when the servers of the emptied ones can be stopped.\n"
             "\n"
             "The stages of a partition, as `status` and `topology` show them:\n"

@@ -145,7 +145,7 @@ const struct admin_command admin_managers = {
     .more = "N is 1, 3, 5, 7 or 9. Name each new manager, such as m.3, with the addresses at\n"
             "which it will listen for clients and for its peers. The command prints the lines\n"
             "that start them, and shows the progress. If it is interrupted the cluster goes on;\n"
-            "repeat it to watch again. The old number takes the change back. With fewer\n"
+            "repeat it to watch again. To cancel, run it with the previous N. With fewer\n"
             "managers the command says which can be stopped, and when.\n"
             "\n"
             "--json prints the lines of `madkv-admin replicas`.",

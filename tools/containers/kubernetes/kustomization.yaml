@@ -1,4 +1,4 @@
-# ../README.md has the steps. The Secret madkv-keys and the bootstrap are not part of these files.
+# ../../docs/containers.md has the steps. The Secret madkv-keys and the bootstrap are not part of these files.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:

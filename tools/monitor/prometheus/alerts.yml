@@ -8,6 +8,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "madkv-monitor does not answer: the cluster is not watched"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#monitor_gone"
 
       # The cluster may be well. While the monitor cannot see a group, the alerts about that group are silent.
       - alert: MadkvUnseen
@@ -15,7 +16,8 @@ groups:
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "madkv-monitor cannot see the cluster ({{ $labels.problem }}): check its key and its addresses, then the managers"
+          summary: "madkv-monitor cannot see the cluster ({{ $labels.problem }}): check its key file and its addresses, then the managers"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#{{ $labels.problem }}"
 
       - alert: MadkvNoLeader
         expr: madkv_group_has_leader == 0
@@ -23,12 +25,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "group {{ $labels.group }} has no leader"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#no_leader"
 
       - alert: MadkvStopped
         expr: madkv_group_stopped == 1
         labels: {severity: page}
         annotations:
           summary: "group {{ $labels.group }} has stopped: a majority is gone"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#stopped"
 
       - alert: MadkvMajorityAtRisk
         expr: madkv_group_can_lose_replicas == 0 and madkv_group_replicas > 1
@@ -36,6 +40,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "one more failure stops group {{ $labels.group }}"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#majority_at_risk"
 
       - alert: MadkvReplicaDown
         expr: madkv_up == 0
@@ -43,6 +48,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} does not answer"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#silent"
 
       - alert: MadkvSlowFsync
         expr: histogram_quantile(0.99, rate(madkv_commit_seconds_bucket[5m])) > 0.1
@@ -50,6 +56,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "1 of 100 commits of {{ $labels.node }} takes longer than 100 ms"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#disk_stalls"
 
       - alert: MadkvReplicaBehind
         expr: madkv_lag_slots > 1000
@@ -57,6 +64,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} is {{ $value }} slots behind its group"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#behind"
 
       - alert: MadkvDiskNearlyFull
         expr: madkv_disk_free_bytes / madkv_disk_size_bytes < 0.1
@@ -64,6 +72,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the disk of {{ $labels.node }} is nearly full"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#disk_fills"
 
       - alert: MadkvRoomRunsOut
         expr: madkv_notice{notice="disk_fills"} == 1
@@ -71,25 +80,29 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} will soon refuse writes: its disk or its file is nearly full"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#disk_fills"
 
       - alert: MadkvDiskFull
         expr: madkv_disk_full == 1
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.node }} refuses writes: no room on its disk"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#disk_full"
 
       - alert: MadkvWritesRefused
         expr: madkv_problem{problem=~"refuses_writes|chain_lost|no_write"} == 1
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "group {{ $labels.group }} takes no writes: `madkv-monitor --once` says what to do"
+          summary: "group {{ $labels.group }} takes no writes"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#{{ $labels.problem }}"
 
       - alert: MadkvDiverged
         expr: madkv_problem{problem=~"diverged|outvoted|stranded"} == 1 or madkv_notice{notice="was_diverged"} == 1
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.node }} has or had other data than its group: `madkv-monitor --once` says what to do"
+          summary: "{{ $labels.node }} has or had other data than its group"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#{{ $labels.problem }}{{ $labels.notice }}"
 
       # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
       - alert: MadkvProblem
@@ -97,7 +110,8 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
+          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#{{ $labels.problem }}"
 
       # For nightly backups. Remove both rules if this cluster needs none.
       - alert: MadkvBackupOld
@@ -105,6 +119,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the last complete backup is {{ $value | humanizeDuration }} old: read the log of madkv-backup.service"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_old"
 
       - alert: MadkvNoBackup
         expr: madkv_healthy unless madkv_backup_age_seconds
@@ -112,6 +127,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "the managers know of no complete backup: enable madkv-backup.timer on one host"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_old"
 
       - alert: MadkvReplicaSlow
         expr: madkv_notice{notice="slow"} == 1
@@ -119,22 +135,26 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} is far slower than its peers: `madkv-monitor --once` says which part"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#slow"
 
       - alert: MadkvUpgradeUnfinished
         expr: madkv_notice{notice!~"was_diverged|slow|disk_fills|engine_left"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.notice }}: `madkv-monitor --once` says what to do"
+          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.notice }}"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#{{ $labels.notice }}"
 
       - alert: MadkvClientsRefused
         expr: increase(madkv_clients_refused_total[15m]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} has too few open files for its clients: raise its limit (ulimit -n)"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#clients_refused"
 
       - alert: MadkvDamagedRecords
         expr: increase(madkv_damaged_records_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.node }} found damaged records on its disk"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#damaged"

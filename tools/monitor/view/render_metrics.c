@@ -51,10 +51,10 @@ static struct group_metric group_metric(const struct picture_group *group, size_
         {"madkv_group_stopped", "1: too few replicas are up to go on.", group->majority_lost},
         {"madkv_group_up_replicas", "Replicas that are up.", group->up_count},
         {"madkv_group_replicas", "Replicas of the group.", group->replica_count},
-        {"madkv_group_voters", "Of them, those that vote; the others join or leave.",
+        {"madkv_group_voters", "Replicas that vote; the others are joining or leaving.",
          group->electorate.voters},
-        {"madkv_group_wished_voters", "Voters that the group is to have.", group->wish},
-        {"madkv_group_lag_slots", "Slots that the last replica is behind what is chosen.",
+        {"madkv_group_wished_voters", "Voters that the group will have after a resize.", group->wish},
+        {"madkv_group_lag_slots", "Log slots by which the slowest replica is behind.",
          (double)group->lag.value},
         {NULL, NULL, 0},
     };
@@ -130,45 +130,45 @@ static const struct replica_metric {
     const char *figure;                                                    /* of that name */
     double scale; /* what it is multiplied with; 0: not at all */
 } replica_metrics[] = {
-    {"madkv_up", "gauge", "1: the replica answers as itself.", replica_up, NULL, 0},
+    {"madkv_up", "gauge", "1: the replica answers at its address.", replica_up, NULL, 0},
     {"madkv_leader", "gauge", "1: the replica says that it leads its group.", replica_leads, NULL,
      0},
     {"madkv_votes", "gauge", "1: its disk may vote, and has room.", replica_votes, NULL, 0},
-    {"madkv_chosen_slot", "gauge", "Slots up to it are known chosen.", replica_chosen, NULL, 0},
-    {"madkv_applied_slot", "gauge", "Slots up to it are applied.", replica_applied, NULL, 0},
-    {"madkv_lag_slots", "gauge", "Slots not applied that its group has chosen.", replica_lag, NULL,
+    {"madkv_chosen_slot", "gauge", "Last log slot that it knows to be chosen.", replica_chosen, NULL, 0},
+    {"madkv_applied_slot", "gauge", "Last log slot that it has applied.", replica_applied, NULL, 0},
+    {"madkv_lag_slots", "gauge", "Chosen log slots that it has not applied.", replica_lag, NULL,
      0},
     {"madkv_ballot_round", "gauge", "Round of the newest leader's ballot it knows.", NULL,
      "proposer.leader_round", 0},
     {"madkv_lease_left_seconds", "gauge", "How long the leader may still answer reads alone.", NULL,
      "proposer.lease_left_us", US},
-    {"madkv_threads_wait_seconds", "gauge", "How long its threads stood still again and again.", NULL,
+    {"madkv_threads_wait_seconds", "gauge", "Length of the recurring pauses of its threads.", NULL,
      "wait_us.threads", US},
-    {"madkv_disk_wait_seconds", "gauge", "How long its commits took again and again.", NULL, "wait_us.disk", US},
+    {"madkv_disk_wait_seconds", "gauge", "Length of its recurring waits for a flush.", NULL, "wait_us.disk", US},
     {"madkv_network_wait_seconds", "gauge", "Its round trip to a majority, beyond --far_ms.", NULL, "wait_us.network", US},
     {"madkv_slow_total", "counter", "Times that it became far slower than its peers.", NULL, "slow.count", 0},
     {"madkv_queued_commands", "gauge", "Commands waiting for a batch.", NULL,
      "proposer.queued_commands", 0},
     {"madkv_queued_reads", "gauge", "Reads waiting to be confirmed.", NULL, "proposer.queued_reads",
      0},
-    {"madkv_open_calls", "gauge", "Calls being worked on.", NULL, "api.open_calls", 0},
+    {"madkv_open_calls", "gauge", "Calls in progress.", NULL, "api.open_calls", 0},
     {"madkv_clients", "gauge", "Clients connected.", NULL, "clients.connected", 0},
     {"madkv_clients_unread_bytes", "gauge", "Answers that clients have not read.", NULL,
      "clients.unread_bytes", 0},
-    {"madkv_clients_refused_total", "counter", "Clients that waited for want of open files.", NULL,
+    {"madkv_clients_refused_total", "counter", "Clients that waited at the limit of open files.", NULL,
      "clients.refused_for_files", 0},
-    {"madkv_requests_total", "counter", "Calls taken.", NULL, "api.requests", 0},
+    {"madkv_requests_total", "counter", "Calls accepted.", NULL, "api.requests", 0},
     {"madkv_requests_refused_total", "counter", "Calls refused.", NULL, "api.requests_refused", 0},
     {"madkv_calls_in_doubt_total", "counter", "Calls open when leadership was lost.", NULL,
      "api.calls_in_doubt", 0},
-    {"madkv_elections_total", "counter", "Campaigns won.", NULL, "proposer.elections", 0},
+    {"madkv_elections_total", "counter", "Elections won.", NULL, "proposer.elections", 0},
     {"madkv_hedged_calls_total", "counter", "QuePaxa: calls taken as a follower.", NULL, "proposer.hedged_calls", 0},
     {"madkv_bids_total", "counter", "QuePaxa: attempts to become the leader.", NULL, "proposer.bids", 0},
     {"madkv_slow_slots_total", "counter", "QuePaxa: slots that took several round trips.", NULL, "proposer.slow_slots", 0},
     {"madkv_sessions", "gauge", "Sessions of clients.", NULL, "applier.sessions", 0},
-    {"madkv_kept_parts", "gauge", "Parts of commands over partitions whose keys are kept.", NULL,
+    {"madkv_kept_parts", "gauge", "Prepared transactions that hold locks in its partition.", NULL,
      "deals.kept", 0},
-    {"madkv_kept_oldest_seconds", "gauge", "How long the oldest of them has been kept.", NULL,
+    {"madkv_kept_oldest_seconds", "gauge", "Age of the oldest prepared transaction.", NULL,
      "deals.oldest_ms", MS},
     {"madkv_records", "gauge", "Keys stored.", NULL, "kv.records", 0},
     {"madkv_stored_bytes", "gauge", "Bytes of keys and values.", NULL, "kv.bytes", 0},
@@ -178,22 +178,22 @@ static const struct replica_metric {
     {"madkv_disk_size_bytes", "gauge", "Bytes of its file system.", NULL, "disk.size_bytes", 0},
     {"madkv_room_bytes", "gauge", "Bytes by which its data can grow, on its disk and in its file.", NULL,
      "state.room_bytes", 0},
-    {"madkv_disk_full", "gauge", "1: writes are refused for want of room.", replica_disk_full, NULL,
+    {"madkv_disk_full", "gauge", "1: it refuses writes: its disk is full.", replica_disk_full, NULL,
      0},
     {"madkv_log_bytes_written_total", "counter", "Bytes of records made durable.", NULL,
      "log.bytes_written", 0},
     {"madkv_damaged_records_total", "counter", "Reads that found a damaged record.", NULL,
      "log.damaged_reads", 0},
-    {"madkv_checkpoint_age_seconds", "gauge", "Since the last checkpoint of this process.", NULL,
+    {"madkv_checkpoint_age_seconds", "gauge", "Time since this process last wrote a checkpoint.", NULL,
      "checkpoint.age_ms", MS},
     {"madkv_unsaved_bytes", "gauge", "Changes that no checkpoint holds yet.", NULL, "applier.unsaved_bytes", 0},
     {"madkv_write_gap_seconds", "gauge", "Time between two writes that lagging checkpoints demand.", NULL,
      "applier.write_gap_us", US},
     {"madkv_runs", "gauge", "Sorted runs above the state's tree.", NULL, "state.runs", 0},
-    {"madkv_merged_bytes_total", "counter", "Bytes that merges have moved into that tree.", NULL, "state.merged_bytes", 0},
+    {"madkv_merged_bytes_total", "counter", "Bytes that merges have moved into the state's tree.", NULL, "state.merged_bytes", 0},
     {"madkv_memory_bytes", "gauge", "Resident memory.", NULL, "process.rss_bytes", 0},
     {"madkv_cpu_seconds_total", "counter", "Processor time.", NULL, "process.cpu_ms", MS},
-    {"madkv_uptime_seconds", "gauge", "Since the process started.", NULL, "process.uptime_ms", MS},
+    {"madkv_uptime_seconds", "gauge", "Time since the process started.", NULL, "process.uptime_ms", MS},
 };
 
 /* STATUS leaves out what was never counted. Prometheus has to see that 0, or it would miss the first increase. */
@@ -242,9 +242,9 @@ static const struct family {
     const char *prefix; /* of the figures */
     const char *label;  /* what * becomes */
 } families[] = {
-    {"madkv_call_seconds", "Calls, from their coming in to their answer.", "op.", "op"},
-    {"madkv_stage_seconds", "Stages of a call inside the service.", "stage.", "stage"},
-    {"madkv_commit_seconds", "Synchronous commits to the log.", "log.commit", NULL},
+    {"madkv_call_seconds", "Time from the arrival of a call to its answer.", "op.", "op"},
+    {"madkv_stage_seconds", "Time that calls spend in each stage of a replica.", "stage.", "stage"},
+    {"madkv_commit_seconds", "Time to write and flush the log.", "log.commit", NULL},
 };
 
 static void add_histogram(const struct family *family, const char *labels,
@@ -339,7 +339,7 @@ static struct group_metric engine_metric(const struct picture_engine *engine, si
          (double)engine->snapshot_bytes},
         {"madkv_engine_log_bytes", "Size of the engine's log behind its snapshot.",
          (double)engine->log_bytes},
-        {"madkv_engine_log_records", "Records of that log.", (double)engine->log_records},
+        {"madkv_engine_log_records", "Records in the engine's log.", (double)engine->log_records},
         {NULL, NULL, 0},
     };
     return metrics[index];
@@ -372,11 +372,11 @@ void render_metrics(const struct picture *picture, struct wire_writer *out)
 {
     add_head(out, "madkv_healthy", "gauge", "1: there is no madkv_problem.");
     add_sample(out, "madkv_healthy", "", picture->healthy);
-    add_head(out, "madkv_problem", "gauge", "1: this is wrong, as madkv-monitor --once explains.");
+    add_head(out, "madkv_problem", "gauge", "1: the cluster has the problem that the label names.");
     add_troubles("problem", picture->troubles, picture->trouble_count, out);
-    add_head(out, "madkv_notice", "gauge", "1: this is worth knowing, as madkv-monitor --once explains.");
+    add_head(out, "madkv_notice", "gauge", "1: the cluster has the notice that the label names.");
     add_troubles("notice", picture->notices, picture->notice_count, out);
-    add_head(out, "madkv_backup_age_seconds", "gauge", "Since the last complete backup; no sample without one.");
+    add_head(out, "madkv_backup_age_seconds", "gauge", "Age of the last complete backup; no sample without one.");
     if (picture->backup_age_s.known)
         add_sample(out, "madkv_backup_age_seconds", "", (double)picture->backup_age_s.value);
     add_groups(picture, out);

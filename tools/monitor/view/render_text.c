@@ -292,6 +292,11 @@ static void add_engines(struct page *page, const struct picture *picture)
     }
 }
 
+static void add_runbook_entry(struct page *page, enum trouble_kind kind)
+{
+    wire_write_format(page->out, "  steps: tools/docs/runbook.md#%s\n", trouble_word(kind));
+}
+
 /* What is wrong, with what to do about it and where the node's log is. */
 static void add_troubles(struct page *page, const struct picture *picture, const char *log_dir)
 {
@@ -305,6 +310,8 @@ static void add_troubles(struct page *page, const struct picture *picture, const
         if (trouble->of_replica && log_dir != NULL)
             wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir,
                               trouble_name(trouble, name));
+        if (i + 1 == count || i + 1 == TROUBLES_SHOWN || trouble[1].kind != trouble->kind)
+            add_runbook_entry(page, trouble->kind);
     }
     if (count > TROUBLES_SHOWN)
         wire_write_format(page->out, "and %zu more: madkv-monitor --json lists them\n",
@@ -323,6 +330,7 @@ static void add_notices(struct page *page, const struct picture *picture)
         wire_write_format(page->out, "%s\n  %s\n", notice->text, trouble_remedy(notice->kind));
         if (end - i > 1)
             wire_write_format(page->out, "  likewise %zu more: madkv-monitor --json lists them\n", end - i - 1);
+        add_runbook_entry(page, notice->kind);
     }
 }
 

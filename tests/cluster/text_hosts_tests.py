@@ -1,0 +1,143 @@
+"""The manual's commands for several hosts, run from its text on the cluster that its deployment page makes."""
+
+import json
+import os
+import re
+import shutil
+
+import pytest
+
+import releases
+from debian_machines import PACKAGE, DebianMachines, on_debian, released_package
+from harness import TOOL_TIMEOUT_S, in_own_network
+from machines import Machines
+from code_blocks import BLOCK, TEXTS, script, sections
+from lab import cluster as local
+from lab.checks import require, wait_until
+from lab.processes import read
+
+pytestmark = pytest.mark.slow
+
+DATA = "/var/lib/private/madkv"
+# Brings about the problem of an entry of the runbook.
+CAUSES = {
+    "silent": "ssh 10.0.0.2 'kill -9 $(cat /run/systemd/madkv-server@s0.1.service.pid)'",
+    "stopped": "madkv-cluster stop cluster.hosts s0.1 s0.2 --force",
+    "unseen": "madkv-cluster stop cluster.hosts m.0 m.1 m.2 --force",
+    "bad_list": "ssh 10.0.0.2 'echo nonsense >/etc/madkv/keys/clients'",
+    "was_diverged": f"ssh 10.0.0.2 'mkdir {DATA}/s0.1/diverged'",
+}
+
+
+class Reader:
+    """An operator who types what the pages say, with the addresses of its own machines, and answers yes."""
+
+    def __init__(self, machines):
+        self.machines, self.exports = machines, ""
+        self.shells = ("sh hosts", "sh systemd") if isinstance(machines, DebianMachines) else ("sh hosts",)
+        if not isinstance(machines, DebianMachines):
+            machines.use_packages()
+        self.follow("deploying.md")
+        self.follow("runbook.md", "Before you begin")
+
+    def type(self, commands):
+        hosts = list(self.machines.net.hosts.values())
+        commands = re.sub(r"10\.0\.0\.([1-9])", lambda found: hosts[int(found[1]) - 1], commands)
+        done = self.machines.operate(self.exports + commands.replace("apply cluster.hosts", "apply cluster.hosts --yes"))
+        self.exports += "".join(re.findall(r"^export .*\n", commands, re.M))
+        return done.succeeded()
+
+    def follow(self, page, *headings):
+        """Types the commands of these sections, or of all."""
+        texts = sections(page)
+        scripts = [commands for heading in headings or texts if (commands := script(texts[heading], self.shells))]
+        require(len(scripts) >= max(1, len(headings)), f"{page} lacks commands below {headings}")
+        for commands in scripts:
+            self.type(commands)
+
+    def troubles(self):
+        status = json.loads(re.search(r"^\{.*", self.type("madkv-monitor --json || [ $? = 5 ]"), re.M)[0])
+        return {entry[kind] for kind in ("problem", "notice") for entry in status[kind + "s"]}
+
+    def require_well(self, *notices):
+        """The cluster has no other troubles, and still has the deployment's pair."""
+        wait_until(f"healthy, with the notices {notices}", lambda: self.troubles() == set(notices), TOOL_TIMEOUT_S)
+        self.type("test $(madkv-client get fruit) = apple")
+
+
+def test_every_page_with_commands_for_hosts_is_followed(_place):
+    for page in set(TEXTS) - {"tools/docs/containers.md"}:   # containers/ follows that one
+        if {"sh hosts", "sh systemd"} & dict(BLOCK.findall(read(os.path.join(local.ROOT, page)))).keys():
+            require(f'follow("{os.path.basename(page)}"' in read(__file__), f"no test follows {page}")
+
+
+@in_own_network
+def test_commands_of_the_runbook_run_and_mend_their_problems(place):
+    """Entries without a cause run on a healthy cluster, which they must not harm."""
+    with Machines(place, "abc") as machines:
+        reader, typed = Reader(machines), set()
+        for heading, text in sections("runbook.md").items():
+            commands = script(text, reader.shells)
+            if heading in CAUSES:
+                reader.type(CAUSES[heading])
+                wait_until(f"named ({heading})", lambda name=heading: name in reader.troubles(), TOOL_TIMEOUT_S)
+            if heading in CAUSES or commands not in typed:
+                reader.type(commands)
+                reader.require_well()
+            typed.add(commands)
+
+
+@in_own_network
+def test_pages_change_clients_restore_and_salvage(place):
+    with Machines(place, "abc") as machines:
+        reader = Reader(machines)
+        reader.follow("credentials.md")
+        reader.follow("backups.md")
+        reader.require_well()
+        reader.type("rm -r saved")
+        reader.follow("failures.md")
+        reader.type(BLOCK.findall(sections("backups.md")["Restoring"])[-1][1])
+        reader.require_well()
+
+
+@pytest.mark.long
+@in_own_network
+def test_pages_resize_and_replace_by_the_hosts_file(place):
+    with Machines(place, "abcdef") as machines:
+        reader = Reader(machines)
+        reader.follow("resizing.md", "Resizing", "Replacing a machine")
+        require([machines.nodes_on(letter) for letter in "abcdef"] == [3, 3, 0, 0, 0, 3], "other nodes run")
+        reader.require_well()
+
+
+@in_own_network
+def test_pages_restart_and_resize_by_hand(place):
+    with Machines(place, "abcde") as machines:
+        reader = Reader(machines)
+        reader.follow("resizing.md", "Restarting", "By hand")
+        reader.type("madkv-admin topology | grep 10.0.0.4:3778")
+
+
+@pytest.mark.long
+@on_debian
+def test_pages_upgrade_the_last_release_under_real_systemd(place):
+    """Under load, with one way back. Then the pages that need systemd, or touch its directories, follow."""
+    with DebianMachines(place, "abc", released_package(releases.ALL[-1])) as machines:
+        for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
+            os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
+            shutil.copy(package, folder)
+        reader = Reader(machines)
+        first, *trial, rest, last = [heading for heading in sections("upgrading.md") if heading[0].isdigit()]
+        with machines.loaded():
+            reader.follow("upgrading.md", first, *trial)
+            reader.require_well("older_version")
+            reader.follow("upgrading.md", "Going back")
+            reader.require_well()
+            reader.follow("upgrading.md", *trial, rest, last)
+        reader.require_well()
+        reader.follow("credentials.md")
+        reader.follow("monitoring.md")
+        reader.follow("runbook.md", "Refilling a replica",
+                      *(heading for heading, text in sections("runbook.md").items() if "```sh systemd" in text))
+        reader.follow("backups.md")
+        reader.require_well()
