@@ -96,7 +96,7 @@ def test_pages_change_clients_restore_and_salvage(place):
         reader.require_well()
         reader.type("rm -r saved")
         reader.follow("failures.md")
-        reader.type(BLOCK.findall(sections("backups.md")["Restoring"])[-1][1])
+        reader.follow("backups.md", "Restoring")
         reader.require_well()
 
 
@@ -139,5 +139,6 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
         reader.follow("monitoring.md")
         reader.follow("runbook.md", "Refilling a replica",
                       *(heading for heading, text in sections("runbook.md").items() if "```sh systemd" in text))
+        reader.require_well()
         reader.follow("backups.md")
         reader.require_well()

@@ -79,7 +79,7 @@ def test_runbook_has_an_entry_for_each_problem_and_each_alert_links_to_one(_plac
     entries = {heading: text for heading, text in sections("runbook.md").items() if heading.islower()}
     require(not (odd := entries.keys() ^ (problems | linked)), f"the runbook lacks these, or nothing leads there: {odd}")
     for heading, text in entries.items():
-        require("\n**Data:** " in text and "```sh " in text, f"{heading} names no risk, or no command")
+        require("\n**The data** " in text and "```sh " in text, f"{heading} names no risk, or no command")
 
 
 @pytest.mark.slow

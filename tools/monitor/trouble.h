@@ -29,7 +29,7 @@
       "start its group; if this stays, put back any newer disks, then order 'madkv-admin keep'")   \
     X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \
       "start the others of its group: they refill it; if they cannot, 'madkv-admin keep' one")     \
-    X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
+    X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "salvage its disks, also replaced ones")  \
     X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
       "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \

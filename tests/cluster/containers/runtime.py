@@ -139,7 +139,7 @@ class Runtime(contextlib.ExitStack):  # pylint: disable=too-many-instance-attrib
         os.mkdir(place.path("logs"))
         self._dns = self._start_dns(search)
         self.folder = shutil.copytree(FILES, place.path("containers"), ignore=shutil.ignore_patterns("keys"))
-        for line in commands_below("The image and the keys")[0][2:]:
+        for line in commands_below("The image and the credentials")[0][2:]:
             self.shell(line)
 
     def _start_dns(self, search):
