@@ -283,6 +283,7 @@ TEST_LOOP(test_fault_or_write_at_each_position_of_a_check_counts, 0, 3)
     checks[0].guards[_i].key.size = 0;
     checks[1].effects[_i].key.size = 0;
     checks[2].effects[(_i + 1) % 3].kind = WIRE_EFFECT_DELETE;
+    checks[2].effects[(_i + 2) % 3].key = span_text("other");
     checks[3].guards[_i].value = good.effects[_i].value;
     for (int i = 0; i < 4; i++)
         ck_assert_msg(wire_check_fault(&checks[i]) != NULL, "check %d", i);
