@@ -54,7 +54,7 @@ enum madkv_outcome {
     MADKV_HUNG_UP, /* the watched descriptor hung up, or memory ran out; a write may or may not be
                     * applied. Only madkv_close makes sense now */
     MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
-                    * MADKV_WATCHES_MAX are open. Of madkv_lease_start: MADKV_LEASES_MAX are */
+                    * MADKV_WATCHES_MAX are open. Of madkv_lease_start: MADKV_LEASES_MAX are open */
     MADKV_LATE,    /* of madkv_wait: no call has ended in that time. Of madkv_lock_acquire: the lock stayed taken */
     MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch or lease is open */
 };
@@ -191,7 +191,7 @@ bool madkv_more(const struct madkv *kv);
  *     if (madkv_check(kv, &same, 1, &put, 1, &checked) == MADKV_OK && checked.end != MADKV_HELD)
  *         puts("somebody else changed it");
  */
-#define MADKV_TRANSACTION_MAX 1024
+#define MADKV_TRANSACTION_MAX 1024 /* guards of one transaction, and as many effects */
 #define MADKV_CHECK_MAX 64 /* the limit of servers up to version 0.3.0 */
 
 enum madkv_guard_kind {
@@ -222,7 +222,7 @@ enum madkv_effect_kind {
 
 /* A pair's TTL. The service counts it down, never too fast, and pauses while the partition has no
  * leader. */
-#define MADKV_EVER 0          /* until it is removed */
+#define MADKV_EVER 0          /* This value means that it stays until it is removed. */
 #define MADKV_KEEP UINT64_MAX /* as long as the pair before it would have */
 
 struct madkv_effect {
@@ -232,12 +232,12 @@ struct madkv_effect {
     const void *value;           /* of DO_PUT */
     size_t value_size;           /* its bytes */
     int64_t amount;              /* of DO_ADD */
-    uint64_t life_ms;            /* of DO_PUT, DO_ADD and DO_LIVE: milliseconds, or one of the two above */
+    uint64_t life_ms;            /* of DO_PUT, DO_ADD and DO_LIVE: milliseconds, MADKV_EVER or MADKV_KEEP */
 };
 
 enum madkv_end {
     MADKV_HELD,         /* all guards held, and all effects happened */
-    MADKV_NOT_HELD,     /* guard `which` did not hold; nothing has changed, nor below */
+    MADKV_NOT_HELD,     /* guard `which` did not hold; nothing has changed, as in the next three cases */
     MADKV_NO_NUMBER,    /* effect `which` adds to what is no whole number of 64 bits */
     MADKV_OUT_OF_RANGE, /* the sum of effect `which` is none */
     MADKV_TOO_LARGE,    /* the values that are to be answered, or to get a TTL, are too large together */
@@ -258,7 +258,7 @@ struct madkv_item {
     struct madkv_bytes value; /* the value then */
 };
 
-/* Without an effect that changes something it is a read, of all keys at one moment. */
+/* Runs a one-shot transaction. Without an effect that changes something, it reads all keys at one moment. */
 enum madkv_outcome madkv_check(struct madkv *kv, const struct madkv_guard *guards, size_t guard_count,
                                const struct madkv_effect *effects, size_t effect_count,
                                struct madkv_checked *checked);
@@ -286,7 +286,8 @@ struct madkv_page {
     bool ends_early;         /* once madkv_page_next has returned false: the range may have more pairs */
 };
 
-/* If a key of the range is too long, madkv_check refuses the effect. `one_page` is ignored. */
+/* Returns an effect that reads the range. If a key of the range is too long, madkv_check refuses it.
+ * `one_page` is ignored. */
 struct madkv_effect madkv_range_effect(const struct madkv_range *range, bool reverse, struct madkv_range_room *room);
 /* page: the value of that effect's item, or a copy of it. Keys and values point into it. */
 struct madkv_page madkv_page_open(struct madkv_bytes page);
@@ -402,7 +403,7 @@ enum madkv_outcome madkv_lease_start(struct madkv *kv, const struct madkv_leasin
 /* Likewise, but not for a lock, and only if the key is absent: else the lease fails with MADKV_LATE. If it fails with
  * MADKV_UNKNOWN, the key may stay until its TTL ends. */
 enum madkv_outcome madkv_lease_create(struct madkv *kv, const struct madkv_leasing *what, uint64_t *lease);
-/* False: there is no such lease; likewise below. */
+/* Fills in *status. Like the other functions of a lease that return a bool, it returns false if there is no such lease. */
 bool madkv_lease_status(struct madkv *kv, uint64_t lease, struct madkv_lease_status *status);
 /* Begins to give the key of a lease that is no lock another value. */
 enum madkv_outcome madkv_lease_put(struct madkv *kv, uint64_t lease, const void *value, size_t value_size);
@@ -447,9 +448,7 @@ struct madkv_bytes madkv_lock_holder(struct madkv_bytes value);
  *     while (madkv_wait(kv, -1, &result) == MADKV_OK)
  *         continue;
  */
-#define MADKV_CALLS_MAX                                                                            \
-    64 /* in flight at once: what a session of the service keeps answers for                       \
-        */
+#define MADKV_CALLS_MAX 64 /* calls in flight at once; the servers keep so many answers of a client */
 
 enum madkv_op {
     MADKV_PUT,
@@ -483,6 +482,7 @@ enum madkv_outcome madkv_start_check(struct madkv *kv, const struct madkv_guard 
                                      const struct madkv_effect *effects, size_t effect_count, uint64_t *call);
 /* The same with a scan of a range: madkv_more says whether it ended early. */
 enum madkv_outcome madkv_start_scan(struct madkv *kv, const struct madkv_range *range, uint64_t *call);
+/* Begins a scan from the highest key down. */
 enum madkv_outcome madkv_start_scan_reverse(struct madkv *kv, const struct madkv_range *range, uint64_t *call);
 /* MADKV_OK: a call has ended, *result says how, and it is no longer in flight. Waits at most
  * timeout_ms; 0: only sends what was begun and looks, -1: for ever. MADKV_LATE, MADKV_IDLE or

@@ -79,7 +79,7 @@ class Item:
 
     @property
     def ttl(self) -> float | None:
-        """The same as `life`."""
+        """The seconds until the key expires, or None if it has no TTL. `life` is the same."""
         return self.life
 
 
@@ -135,5 +135,5 @@ class Event:
 
     @property
     def ttl(self) -> float | None:
-        """The same as `life`."""
+        """The seconds until the key expires, or None if it has no TTL. `life` is the same."""
         return self.life

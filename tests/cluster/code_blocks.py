@@ -34,7 +34,7 @@ def sections(name):
 
 
 def script(text, shells=("sh",)):
-    """Returns "" if the text has no commands. `shells`: the kinds of shell blocks to run. The script writes to $SAID."""
+    """Returns "" if the text has no commands. `shells`: the kinds of blocks to run. The script writes to $SAID."""
     commands = ""
     for kind, body in BLOCK.findall(text):
         if kind in shells:

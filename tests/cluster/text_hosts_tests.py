@@ -43,7 +43,8 @@ class Reader:
     def type(self, commands):
         hosts = list(self.machines.net.hosts.values())
         commands = re.sub(r"10\.0\.0\.([1-9])", lambda found: hosts[int(found[1]) - 1], commands)
-        done = self.machines.operate(self.exports + commands.replace("apply cluster.hosts", "apply cluster.hosts --yes"))
+        commands = commands.replace("apply cluster.hosts", "apply cluster.hosts --yes")
+        done = self.machines.operate(self.exports + commands)
         self.exports += "".join(re.findall(r"^export .*\n", commands, re.M))
         return done.succeeded()
 

@@ -26,7 +26,7 @@ TOLD = 3000  # characters of what a page that failed said last
 PREPARE = """ip link set lo up
 for project in p1 p2 p3; do mkdir -p /tmp/madkv-$project; mount -t tmpfs tmpfs /tmp/madkv-$project; done
 """
-SCRIPTS = {page: commands for page in TEXTS if (commands := script(read(os.path.join(local.ROOT, page))))}
+SCRIPTS = {page: script(read(os.path.join(local.ROOT, page))) for page in TEXTS}
 PROGRAMS = "tools/docs/programs.md"   # its commands are the installed ones
 
 
@@ -54,11 +54,18 @@ def run_page(place, tree, commands):
         return done.returncode, file.read()
 
 
-@pytest.mark.parametrize("page", sorted(SCRIPTS.keys() - {PROGRAMS} | {"README.md"}))
+@pytest.mark.parametrize("page", [page for page in TEXTS if SCRIPTS[page] and page != PROGRAMS])
 def test_commands_in_texts_do_what_the_texts_say(place, page):
     need_network()
     status, said = run_page(place, copy_tree(place), SCRIPTS[page])
     require(status == EXIT_OK, f"a command ended with {status}:\n{said[-TOLD:]}")
+
+
+def test_wrong_output_or_failing_command_in_a_text_is_noticed(place):
+    require("just up" in SCRIPTS["README.md"], "no commands are found in README.md")
+    for text in ("```console\n$ echo a\nb\n```", "```console\n$ false\n```",
+                 "```python\nprint(1)\n```\n```text output\n2\n```"):
+        execute(["bash", "-ec", script(text)], env={"SAID": place.path("output")}).ended_with(1)
 
 
 def test_examples_of_the_manual_pages_run(place):
@@ -77,7 +84,7 @@ def test_runbook_has_an_entry_for_each_problem_and_each_alert_links_to_one(_plac
         if link[1] != "".join(f"{{{{ $labels.{label} }}}}" for label in re.findall(r"madkv_(problem|notice)", alert)):
             linked.add(link[1])
     entries = {heading: text for heading, text in sections("runbook.md").items() if heading.islower()}
-    require(not (odd := entries.keys() ^ (problems | linked)), f"the runbook lacks these, or nothing leads there: {odd}")
+    require(not (odd := entries.keys() ^ (problems | linked)), f"the runbook lacks these, or has no use for: {odd}")
     for heading, text in entries.items():
         require("\n**The data** " in text and "```sh " in text, f"{heading} names no risk, or no command")
 

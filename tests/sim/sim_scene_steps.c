@@ -287,7 +287,7 @@ static const struct sim_step two_proposals[] = {
      .caption = "The leader s0.0 is down, and c0 writes a←v2 through s0.1. So s0.1 proposes v2 in "
                 "slot 8, but the network loses the copy for s0.2. Only s0.1 holds v2 in slot 8. "
                 "Its recorder has drawn a random priority for it, the number beside “p0”, and has "
-                "flushed both to disk (▪).",
+                "flushed both to disk (▪). (c0 has given up, so v2 may or may not be written.)",
      .source = "smr/quepaxa/recorder.c"},
     {.down = REPLICA(0),
      .cut_off = REPLICA(1),

@@ -113,10 +113,10 @@ static void fail_value(const struct wire_program *program, const struct wire_fla
 
 static void print_remark(const struct wire_program *program, const struct wire_flag *flag)
 {
-    bool has_text = flag->text != NULL && *flag->text != NULL;
+    bool has_text = flag->text != NULL && *flag->text != NULL && **flag->text != '\0';
     if (flag->required)
         printf(program->recall == NULL || flag->is_unstored ? " (required)" : " (required at the first start)");
-    else if (flag->number != NULL)
+    else if (flag->number != NULL && *flag->number >= flag->min)
         printf(" (default %" PRIu64 ")", *flag->number);
     else if (flag->variable != NULL)
         printf(" (default $%s%s%s)", flag->variable, has_text ? ", else " : "", has_text ? *flag->text : "");

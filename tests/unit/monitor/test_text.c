@@ -77,18 +77,18 @@ static const char TROUBLE[] =
     "WHAT TO DO\n"
     "s1: majority lost\n"
     "  start its replicas\n"
-    "  steps: tools/docs/runbook.md#stopped\n"
+    "  steps: /usr/share/doc/madkv/tools/docs/runbook.md#stopped\n"
     "m.1 does not answer\n"
     "  start it; if it runs, read its log\n"
+    "  steps: /usr/share/doc/madkv/tools/docs/runbook.md#silent\n"
     "s0.0 does not answer\n"
     "  start it; if it runs, read its log\n"
-    "  steps: tools/docs/runbook.md#silent\n"
     "s1.0: s1.1 answers at its address\n"
     "  correct the address, or stop the other node and start it\n"
-    "  steps: tools/docs/runbook.md#stranger\n"
+    "  steps: /usr/share/doc/madkv/tools/docs/runbook.md#stranger\n"
     "s1.2: its answer makes no sense\n"
     "  correct the address: no MadKV of a known version answers there\n"
-    "  steps: tools/docs/runbook.md#garbled\n";
+    "  steps: /usr/share/doc/madkv/tools/docs/runbook.md#garbled\n";
 /* clang-format on */
 
 /* The figures that a picture may have to show at their largest. */

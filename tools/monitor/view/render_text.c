@@ -294,7 +294,7 @@ static void add_engines(struct page *page, const struct picture *picture)
 
 static void add_runbook_entry(struct page *page, enum trouble_kind kind)
 {
-    wire_write_format(page->out, "  steps: tools/docs/runbook.md#%s\n", trouble_word(kind));
+    wire_write_format(page->out, "  steps: /usr/share/doc/madkv/tools/docs/runbook.md#%s\n", trouble_word(kind));
 }
 
 /* What is wrong, with what to do about it and where the node's log is. */
@@ -310,7 +310,7 @@ static void add_troubles(struct page *page, const struct picture *picture, const
         if (trouble->of_replica && log_dir != NULL)
             wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir,
                               trouble_name(trouble, name));
-        if (i + 1 == count || i + 1 == TROUBLES_SHOWN || trouble[1].kind != trouble->kind)
+        if (i == 0 || picture->troubles[i - 1].kind != trouble->kind)
             add_runbook_entry(page, trouble->kind);
     }
     if (count > TROUBLES_SHOWN)
