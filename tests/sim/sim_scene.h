@@ -2,7 +2,8 @@
  *
  * A scene runs as `--fault NAME`, on the real roles. It only crashes and starts processes, lets one
  * client write, cuts links and loses messages. Messages and commits take a fixed time, so every seed has the
- * same leaders and logs. Under another protocol than its own it takes the same steps as far as it
+ * same leaders and logs, but for QuePaxa's draws.
+ * Under another protocol than its own it takes the same steps as far as it
  * can, without captions.
  *
  *     sim_scene.c        takes the steps

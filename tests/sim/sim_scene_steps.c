@@ -273,7 +273,7 @@ static const struct sim_step no_leader[] = {
      .source = "smr/quepaxa/recorder.c"},
 };
 
-/* The same paper. Which proposal wins depends on the seed. */
+/* The same paper. The seed decides which follower gets the write, and which proposal wins. */
 static const struct sim_step two_proposals[] = {
     {UNTIL_LEADS(0, 1), .linger = 150 * WIRE_MS},
     {.writes = true, UNTIL_ANSWER},
@@ -284,18 +284,18 @@ static const struct sim_step two_proposals[] = {
      .timeout = 15 * WIRE_MS,
      UNTIL_HOLDS(1, 8),
      .linger = WIRE_MS,
-     .caption = "The leader s0.0 is down, and c0 writes a←v2 through s0.1. So s0.1 proposes v2 in "
-                "slot 8, but the network loses the copy for s0.2. Only s0.1 holds v2 in slot 8. "
-                "Its recorder has drawn a random priority for it, the number beside “p0”, and has "
-                "flushed both to disk (▪). (c0 has given up, so v2 may or may not be written.)",
+     .caption = "The leader s0.0 is down. c0 writes a←v2 through a follower, and soon gives up. "
+                "s0.1 tries to take over, and makes a proposal for slot 8, but the network loses "
+                "the copy for s0.2. Its own recorder draws a random priority for it, the number "
+                "beside “p0”, and flushes both to disk (▪).",
      .source = "smr/quepaxa/recorder.c"},
     {.down = REPLICA(0),
      .cut_off = REPLICA(1),
      UNTIL_HOLDS(2, 8),
      .linger = WIRE_MS,
-     .caption = "s0.1 is cut off for a moment, so s0.2 tries to take over, too. It has no call to "
-                "propose. Only s0.2 holds the no-op in slot 8, with another random priority. Now "
-                "two proposals compete for one slot, and slot 8 is not decided.",
+     .caption = "s0.1 is cut off for a moment, so s0.2 tries to take over, too, and draws another "
+                "priority. Now v2 and a no-op compete for slot 8: only one of the two followers "
+                "got the call. Neither proposal has a majority, so slot 8 is not decided.",
      .source = "smr/quepaxa/hedging.c"},
     {.down = REPLICA(0),
      .limits = {[1] = 7},

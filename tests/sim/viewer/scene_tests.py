@@ -111,6 +111,8 @@ CLAIMS: dict[str, Callable[..., object]] = {
     r"(?<!better )[Ii]n phase (\d)": Moment.is_in_phase,
     rf"({NODE}) flushes its (promise|vote) to disk": Moment.flushes_first,
     rf"({NODE}) reports its own proposal to ({NODE})": Moment.reports_rival,
+    r"v2 and a no-op compete for slot (\d+)": lambda now, slot:
+        {now.content(now.last("slot", node=node, slot=int(slot))) for node in ("s0.1", "s0.2")} == {"v2", "no-op"},
     r"Both logs now show the higher number": Moment.have_best_priority,
     rf"hedges: it sends a copy of its call to ({NODE})": lambda now, node: now.sent("c0", "request")[-1]["to"] == node,
     rf"({NODE}) is back": lambda now, node: now.last("state", node=node)["role"] != "down",
