@@ -349,8 +349,7 @@ static void add_engines(const struct picture *picture, struct wire_writer *out)
 {
     const struct picture_engine *engines = picture->engines;
     char labels[ENGINE_NAME_BYTES + WIRE_ADDRESS_TEXT_MAX + 32];
-    if (picture->engine_count == 0)
-        return;
+    const struct picture_engine none = {0};
     add_head(out, "madkv_engine_owner", "gauge", "1: the madkv-redis at this address is the owner.");
     for (size_t i = 0; i < picture->engine_count; i++) {
         snprintf(labels, sizeof labels, "engine=\"%s\",owner=\"%s\"", engines[i].name,
@@ -358,8 +357,8 @@ static void add_engines(const struct picture *picture, struct wire_writer *out)
         if (engines[i].owner[0] != '\0')
             add_sample(out, "madkv_engine_owner", labels, 1);
     }
-    for (size_t m = 0; engine_metric(engines, m).name != NULL; m++) {
-        add_head(out, engine_metric(engines, m).name, "gauge", engine_metric(engines, m).help);
+    for (size_t m = 0; engine_metric(&none, m).name != NULL; m++) {
+        add_head(out, engine_metric(&none, m).name, "gauge", engine_metric(&none, m).help);
         for (size_t i = 0; i < picture->engine_count; i++) {
             const struct group_metric metric = engine_metric(&engines[i], m);
             snprintf(labels, sizeof labels, "engine=\"%s\"", engines[i].name);
