@@ -100,7 +100,8 @@ void sim_check_let_go(struct sim *sim, struct sim_node *node, const struct smr_o
 /* How far an applier is. */
 struct sim_progress {
     wire_slot applied;
-    uint64_t turns; /* of its machine (smr/machine.h) */
+    uint64_t turns;      /* of its machine (smr/machine.h) */
+    bool may_read_first; /* its next message makes room for answers (applier_make_room) */
 };
 struct sim_progress sim_check_progress(const struct sim_node *node);
 /* An applier has taken a message; its effects from `first` on are new. */
