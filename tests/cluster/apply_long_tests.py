@@ -133,7 +133,8 @@ def test_apply_upgrades_a_cluster_that_3015e02_started(place):
         machines.settings = settings.replace(place.path("tree"), old)
         machines.describe("abc", 2)
         execute([f"{old}/tools/hosts/remote", "start", machines.file], env={"MADKV_BUILD": "rel"}).succeeded()
-        require(machines.run("apply").startswith("Nothing to do"), "it wants to change the released cluster")
+        said = machines.run("apply")   # it first warns that these managers offer no lease
+        require(said.splitlines()[-1].startswith("Nothing to do"), f"it wants to change the released cluster: {said}")
         with machines.loaded():
             machines.settings = settings
             said = machines.apply("abc", 3)
