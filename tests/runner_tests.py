@@ -44,7 +44,7 @@ def small_tree(tmp_path):
 
     def run(words, status, last, *texts):
         said = execute([str(tmp_path / "tests" / "run"), "--only=style", "-n0", *words.split()], joined=True,
-                       env={"PYTEST_ADDOPTS": ""}).ended_with(status)
+                       env={"PYTEST_ADDOPTS": "", "MADKV_NIGHTLY": ""}).ended_with(status)
         assert re.fullmatch(last, said.splitlines()[-1]) and all(re.search(text, said, re.M) for text in texts), said
         return last and int(said.splitlines()[-1].split()[0])
     return run
