@@ -75,9 +75,11 @@ class Moment:
         return {log[-1] for log in logs} == {max(log[0] for log in logs)}
 
     def is_in_phase(self, phase: str) -> bool:
-        """Of the first slot that this step works on. Later slots may have begun anew."""
+        """Of the slot that the caption names, or else of the first one that this step works on."""
         asked = [event["fields"] for event in self.step if event.get("type") == "record"]
-        return [fields["step"] for fields in asked if fields["slot"] == asked[0]["slot"]][-1] == 4 + int(phase)
+        named = re.search(r"slot (\d+)", self.last("caption")["text"])
+        slot = int(named[1]) if named else asked[0]["slot"]
+        return [fields["step"] for fields in asked if fields["slot"] == slot][-1] == 4 + int(phase)
 
     def flushes_first(self, node: str, kind: str) -> bool:
         """Its disk got the ballot in this step, and no later than its message left."""
