@@ -14,54 +14,54 @@ enum { MESSAGES = 20, OTHER_CLUSTER = 2, OTHER_GROUP = 3 };
 
 /* What a DEALER says to replica 0 of three. */
 static const struct speech {
-    enum wire_type type;         /* of each of its messages */
-    struct wire_sender sender;   /* who signs them */
+    struct wire_sender sender;   /* who signs its messages */
     struct wire_client identity; /* routing id of the connection; size 0: libzmq makes one up */
+    enum wire_type type;         /* of each of its messages */
     enum frames_outcome outcome; /* what they are taken for */
     const char *name;            /* of whom people are told; NULL: of nothing */
 } speeches[] = {
-    {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
+    {{1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
      {.size = 2, .bytes = "L\2"},
+     WIRE_MESSAGE_LEARN,
      FRAMES_MESSAGE,
      NULL},
     /* Left of a connection that its peer has replaced since. */
-    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0}, {0}, FRAMES_STALE, NULL},
+    {{1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0}, {0}, WIRE_MESSAGE_LEARN, FRAMES_STALE, NULL},
     /* A peer that has heard nothing from here yet, or a node that wants to know who is here. */
-    {WIRE_MESSAGE_STATUS_ASK,
-     {.role = WIRE_ROLE_CLIENT},
+    {{.role = WIRE_ROLE_CLIENT},
      {.size = 2, .bytes = "P\2"},
+     WIRE_MESSAGE_STATUS_ASK,
      FRAMES_MESSAGE,
      NULL},
-    {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 4, 0, 0, {0}, 1, 0},
+    {{1, 0, WIRE_ROLE_LEARNER, 4, 0, 0, {0}, 1, 0},
      {.size = 2, .bytes = "L\5"},
+     WIRE_MESSAGE_LEARN,
      FRAMES_BAD_SENDER,
      "s0.4"},
-    {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
+    {{OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
      {0},
+     WIRE_MESSAGE_LEARN,
      FRAMES_BAD_SENDER,
      "s0.1 of another cluster"},
     /* Under the routing id of a peer it reaches the role, which answers questions and drops the
        rest. */
-    {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
+    {{OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
      {.size = 2, .bytes = "L\2"},
+     WIRE_MESSAGE_LEARN,
      FRAMES_MESSAGE,
      "s0.1 of another cluster"},
-    {WIRE_MESSAGE_LEARN,
-     {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
+    {{1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1, 0},
      {.size = 2, .bytes = "L\2"},
+     WIRE_MESSAGE_LEARN,
      FRAMES_MESSAGE,
      "s3.1"},
     /* Of another incarnation. */
-    {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 1, 7, 0, {0}, 1, 0},
+    {{1, 0, WIRE_ROLE_LEARNER, 1, 7, 0, {0}, 1, 0},
      {.size = 2, .bytes = "L\2"},
+     WIRE_MESSAGE_LEARN,
      FRAMES_MESSAGE,
      NULL},
-    {WIRE_MESSAGE_LEARN, {.role = WIRE_ROLE_CLIENT}, {0}, FRAMES_BAD_SENDER, "a client"},
+    {{.role = WIRE_ROLE_CLIENT}, {0}, WIRE_MESSAGE_LEARN, FRAMES_BAD_SENDER, "a client"},
 };
 
 static void or_fail(bool good)
