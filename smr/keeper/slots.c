@@ -4,6 +4,7 @@
 #include "wire/log/entry.h"
 
 #define TAIL_PATIENCE (5 * WIRE_SECOND)
+#define NEWEST_BYTES ((uint64_t)256 * 1024) /* of the newest slots stay when the tail goes */
 
 enum {
     LIST_SLOTS_MAX = KEEPER_CACHE_SLOTS / 2 /* however small: a learner must have places for them */
@@ -163,8 +164,27 @@ static bool must_give_up_tail(const struct keeper *self, wire_time now)
     return self->log_room == SMR_ROOM_NONE || (self->full && now - self->full_since >= TAIL_PATIENCE);
 }
 
+/* Returns the last slot that goes with the tail; at least `free`. A peer's disk records that a slot is chosen only with a later
+ * write, up to a window later. So after a crash a majority may have to learn the newest slots again. Without them it would
+ * need snapshots, which do not fit on full disks. Full disks take only small writes, so these slots cost little room. */
+static wire_slot end_of_tail(struct keeper *self, wire_slot free, struct smr_out *out)
+{
+    wire_slot slot = self->hard.chosen;
+    if (self->log_room == SMR_ROOM_NONE || !self->protocol->disks_vote || keeper_is_alone(self) ||
+        self->saved <= self->hard.cut || self->saved + WIRE_WINDOW_SLOTS <= slot)
+        return self->saved;
+    uint64_t share = self->checkpointing.tail_bytes / 16, left = share < NEWEST_BYTES ? share : NEWEST_BYTES;
+    for (; slot > free && slot + WIRE_WINDOW_SLOTS > self->hard.chosen; slot--) {
+        const struct smr_log_entry *entry;
+        if (keeper_slot(self, slot, &entry, out) != WIRE_OK || entry->batch->size > left)
+            break;
+        left -= entry->batch->size;
+    }
+    return slot < self->saved ? slot : self->saved;
+}
+
 /* Up to where only a replica that is far behind needs the log; it may fetch a snapshot. */
-static wire_slot behind_the_tail(struct keeper *self, wire_time now)
+static wire_slot behind_the_tail(struct keeper *self, wire_time now, struct smr_out *out)
 {
     const struct smr_checkpointing *keep = &self->checkpointing;
     if (keep->keeps_all)
@@ -172,7 +192,7 @@ static wire_slot behind_the_tail(struct keeper *self, wire_time now)
     uint64_t bytes = self->log.ops->bytes(self->log.self);
     wire_slot free = self->saved > keep->tail_slots ? self->saved - keep->tail_slots : 0;
     if (bytes > keep->tail_bytes || must_give_up_tail(self, now))
-        free = self->saved;
+        free = end_of_tail(self, free, out);
     uint64_t held = bytes > keep->tail_bytes ? bytes - keep->tail_bytes : 0;
     bool holds = is_held(self, now) && held <= self->held_bytes &&
                  held <= self->log.ops->room(self->log.self); /* the file stays that large for long */
@@ -211,7 +231,7 @@ bool keeper_has_overgrown(const struct keeper *self)
 void keeper_cut(struct keeper *self, wire_time now, struct smr_out *out)
 {
     wire_slot free = self->saved < self->safe ? self->saved : self->safe;
-    wire_slot behind = behind_the_tail(self, now);
+    wire_slot behind = behind_the_tail(self, now, out);
     if (behind > free)
         free = behind;
     if (free > self->hard.chosen)

@@ -27,6 +27,7 @@ PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
 STEPS = 7
 REFUSAL_S = 1      # a write that is refused for so long has found the cluster full
 PATIENCE_S = 90    # of a call that has to succeed
+TAIL_PATIENCE_S = 5  # a replica that is full for so long drops the tail of its log
 SHORT_TTL, EXPIRING_BYTES = 2, 150e6
 CHECK_KEYS, CHECK_BYTES = 64, 1000000
 
@@ -150,6 +151,34 @@ def test_full_cluster_has_a_way_out(place, seed):
             say(f"{name} {arguments}, with {sum(user.sizes.values()) >> 20} MB")
             getattr(user, name)(*arguments)
         user.prove_a_way_out(place.path("backup"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("protocol", ["raft", *(pytest.param(name, marks=pytest.mark.nightly)
+                                                for name in ("multipaxos", "quepaxa"))])
+def test_full_followers_that_crash_after_a_write_need_no_snapshot(place, protocol):
+    """Only the leader's disk knows that the write is chosen. A snapshot would fit on neither follower's disk."""
+    with place.cluster(1, 1, 3, protocol=protocol, server_args=SMALL) as cluster, \
+            on_small_disks(cluster, cluster.servers, "size=90m,mode=700"):
+        user = User(cluster, random.Random(1))
+        user.fill(100000)
+        user.let_another_program_fill()
+        for _ in range(TAIL_PATIENCE_S // REFUSAL_S + 1):
+            user.fill(1800)
+        leader = cluster.leader("s0")
+        followers = [name for name in cluster.servers if name != leader]
+        for _ in range(30):  # the first begins a checkpoint, and the next is due a second later
+            user.patient.delete("absent")
+        for name in followers:  # a kill waits for the end, and the other follower would hear a heartbeat meanwhile
+            cluster.pause(name)
+        kill(cluster, *followers)
+        wait_until("saved", lambda: figure(cluster, leader, "applier.saved_slot")
+                   >= figure(cluster, leader, "applier.applied_slot"))
+        kill(cluster, leader)
+        for name in cluster.servers:
+            cluster.restart(name)
+        user.patient.delete("absent")
+        user.require_pairs()
 
 
 @pytest.mark.slow

@@ -579,6 +579,7 @@ MUTANTS = [
      "    if (call->op == WIRE_KV_DELETE)\n        return true;\n", "", "full disks"),
     ("log on a full disk cut only when something is put", "smr/keeper/keeper.c",
      "    if (self->put_this_round || room_is_short(self) ||", "    if (self->put_this_round ||", "unit-smr"),
+    ("newest slots go with the tail", "smr/keeper/slots.c", "entry->batch->size > left)", "left > 0)", "unit-smr"),
     ("log that can store nothing keeps its tail", "smr/keeper/slots.c", " || must_give_up_tail(self, now))", ")", "unit-smr"),
     ("more changed than a checkpoint has room for", "smr/applier/applier_room.c",
      " &&\n           self->need > self->room - self->room / 4;", " && false;", "unit-smr"),
