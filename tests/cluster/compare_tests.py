@@ -181,12 +181,13 @@ def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
 
 
 @pytest.mark.cases(
-    "protocol, is_last_put_back",
-    test_hosts_that_all_go_back_in_turn_serve_again=(local.MULTIPAXOS, True),
-    test_chain_whose_hosts_all_go_back_in_turn_serves_again=(local.CHAIN, True),
-    test_majority_that_goes_back_keeps_its_data_until_the_operator_decides=(local.RAFT, False),
+    "protocol, kept",
+    test_hosts_that_all_go_back_in_turn_serve_again=(local.MULTIPAXOS, None),
+    test_chain_whose_hosts_all_go_back_in_turn_serves_again=(local.CHAIN, None),
+    test_majority_that_goes_back_keeps_its_data_until_the_operator_decides=(local.RAFT, "s0.2"),
+    test_keeping_an_outdated_replica_keeps_the_newest_data=(local.MULTIPAXOS, "s0.0"),
 )
-def test_majority_goes_back(place, protocol, is_last_put_back):
+def test_majority_goes_back(place, protocol, kept):
     with place.cluster(managers=1, protocol=protocol, alarms=True, server_args=["--allow_admin"]) as cluster:
         put(cluster, "a", 10)
         kill(cluster, *SERVERS)
@@ -201,15 +202,16 @@ def test_majority_goes_back(place, protocol, is_last_put_back):
             put_back(place, cluster, name)
         restart(cluster, "s0.0", "s0.1")
         wait_for_problem(cluster, "outdated", "s0.0", "s0.1")
-        if is_last_put_back:
+        if kept is None:
             kill(cluster, "s0.2")
             put_back(place, cluster, "s0.2")
             restart(cluster, "s0.2")
         else:
-            insist(cluster, "keep", "s0.2")
+            said = insist(cluster, "keep", kept)
+            require(("was outdated" in said) == (kept == "s0.0"), said)
         require_health_is_true(cluster)
         require(not any(is_set_aside(cluster, name, "outdated") for name in SERVERS), "a replica gave up its data")
-        require(count_of(cluster, "a") == 10 and (is_last_put_back or count_of(cluster, "b") == 10), "keys are missing")
+        require(count_of(cluster, "a") == 10 and (kept is None or count_of(cluster, "b") == 10), "keys are missing")
 
 
 def test_replicas_that_differ_raise_an_alarm_and_a_majority_repairs_the_odd_one(place):

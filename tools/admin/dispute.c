@@ -269,6 +269,19 @@ static const char *keep(struct gather *gather, uint32_t group, wire_replica id,
                : "its group does not catch up: see 'madkv-admin status'";
 }
 
+/* `kept` is the replica as it was before the orders. */
+static void print_kept(const struct picture_replica *kept, const struct keeping *keeping)
+{
+    char name[WIRE_NODE_TEXT_MAX];
+    name_of(kept, name);
+    if (keeping->ordered == 0)
+        printf("no replica differs from %s: nothing was changed\n", name);
+    else if (doubt_of(kept) == WIRE_DOUBT_OUTDATED)
+        printf("%s was outdated, so its group serves the newest data that it found\n", name);
+    else
+        printf("the group of %s has its data, and serves\n", name);
+}
+
 static int run_keep(const struct admin *admin, int count, char **arguments)
 {
     const struct gather_targets targets = admin_home_targets(admin);
@@ -285,9 +298,7 @@ static int run_keep(const struct admin *admin, int count, char **arguments)
         if (problem != NULL)
             wire_say("%s is not kept yet: %s", name, problem);
         else if (!admin->json)
-            printf(keeping.ordered != 0 ? "the group of %s has its data, and serves\n"
-                                        : "no replica differs from %s: nothing was changed\n",
-                   name);
+            print_kept(kept, &keeping);
     }
     if (admin->json)
         admin_print_texts("kept", kept == NULL ? NULL : name, "problem", problem, NULL);
