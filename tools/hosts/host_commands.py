@@ -219,7 +219,15 @@ def command_start(call: Call) -> int:
     driver = Driver(site, Survey(site, needs_all=not names))
     driver.report = say
     with changing(call, driver) as lease:
-        view = first_view(driver, "nothing was started")
+        try:
+            view = first_view(driver, "nothing was started")
+        except Failure as failure:
+            others = [name for name, place in site.state.places.items()
+                      if isinstance(driver.survey.answers.get(place.login), Machine)]
+            if names or len(others) in (0, len(site.state.places)):
+                raise
+            raise Failure(f"{failure}; to start the nodes of the other hosts, name them: "
+                          + " ".join(in_order(others))) from failure
         if not all(view.presence(name).pid for name in view.places):
             view = lease.hold_for(view)
             renew_lists(call, site, view)
