@@ -146,8 +146,8 @@ static void say_birth(struct actor *self, wire_replica peer, const struct wire_m
                   "able to vote",
                   peer);
     else
-        wire_warn("waiting for manager %u to register this replica's new disk; all managers of a new "
-                  "cluster must be started once",
+        wire_warn("waiting for manager %u to register this replica's new disk; start that manager "
+                  "if it is down",
                   peer);
 }
 
