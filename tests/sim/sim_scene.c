@@ -78,11 +78,8 @@ static void begin_step(struct sim *sim, const struct sim_step *step)
     }
     if (!step->writes)
         return;
-    struct sim_client *client = &sim->clients[0];
-    client->calls_left = 1;
-    client->timeout = step->timeout;
-    sim_schedule(sim, sim->now,
-                 (struct sim_event){.kind = SIM_CLIENT_CALL, .node = -1, .life = client->life});
+    sim->clients[0].timeout = step->timeout;
+    sim_client_call_once(sim, &sim->clients[0]);
 }
 
 static bool holds(const struct sim_node *node, wire_slot slot)

@@ -171,6 +171,8 @@ bool sim_slow_look(struct sim *sim)
     const struct sim_slow_scene *scene = &sim->slow_scene;
     if (sim->now >= sim->faults_end)
         return false;
+    if (sim_clients_done(sim)) /* a group without calls does not compare its replicas */
+        sim_client_call_once(sim, &sim->clients[0]);
     sim_health_ask(sim); /* so that each group writes, wherever the keys are */
     if (scene->began == 0) {
         if (sim->now >= BEGINS && sim_slow_is_settled(sim))
