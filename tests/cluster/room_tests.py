@@ -94,6 +94,9 @@ class User:
 
     def restart(self):
         kill(self.cluster, *self.cluster.servers)
+        self.start_servers()
+
+    def start_servers(self):
         for name in self.cluster.servers:
             self.cluster.restart(name)
         self.patient.delete("absent")
@@ -156,7 +159,7 @@ def test_full_cluster_has_a_way_out(place, seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["raft", *(pytest.param(name, marks=pytest.mark.nightly)
                                                 for name in ("multipaxos", "quepaxa"))])
-def test_full_followers_that_crash_after_a_write_need_no_snapshot(place, protocol):
+def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
     """Only the leader's disk knows that the write is chosen. A snapshot would fit on neither follower's disk."""
     with place.cluster(1, 1, 3, protocol=protocol, server_args=SMALL) as cluster, \
             on_small_disks(cluster, cluster.servers, "size=90m,mode=700"):
@@ -175,9 +178,7 @@ def test_full_followers_that_crash_after_a_write_need_no_snapshot(place, protoco
         wait_until("saved", lambda: figure(cluster, leader, "applier.saved_slot")
                    >= figure(cluster, leader, "applier.applied_slot"))
         kill(cluster, leader)
-        for name in cluster.servers:
-            cluster.restart(name)
-        user.patient.delete("absent")
+        user.start_servers()
         user.require_pairs()
 
 
