@@ -1,5 +1,6 @@
 #include "tests/sim/sim_fill.h"
 #include "tests/sim/sim_guarded.h"
+#include "tests/sim/sim_truth.h"
 
 #define ANSWERED_WITHIN (3 * WIRE_SECOND) /* a DELETE, however full the disks are */
 
@@ -25,6 +26,16 @@ static bool is_leased(const struct sim *sim)
             leased = leased || sim_guarded_is_leased(node);
     }
     return leased;
+}
+
+/* Full disks still take renewals. */
+static bool was_renewed_while_full(const struct sim *sim)
+{
+    const struct sim_true_key *key;
+    for (size_t i = 0; (key = sim_truth_key(sim->truth, i)) != NULL; i++)
+        if (span_equal(sim_name_of(key), sim_peek_key()))
+            return key->renewed_at > sim->now - SIM_FILL_JUDGED;
+    return false;
 }
 
 bool sim_fill_begin(struct sim *sim)
@@ -59,12 +70,12 @@ void sim_fill_judge(struct sim *sim)
 {
     if (!sim->weather.fills_only || sim->now >= sim->faults_end)
         return;
-    if (is_leased(sim))
+    if (is_leased(sim) && !was_renewed_while_full(sim))
         sim_fail(sim,
                  "a pair that was to live for 3 s is still there, %d s after disks became full",
                  (int)(SIM_FILL_JUDGED / WIRE_SECOND));
     judge_deletes(sim);
-    sim->happenings->lives_ended_while_full += sim->leased_when_full;
+    sim->happenings->lives_ended_while_full += sim->leased_when_full && !is_leased(sim);
 }
 
 void sim_fill_end(struct sim *sim)

@@ -59,6 +59,7 @@ static void compare(struct sim_true_key *key, const struct kv_record *record,
     if (is_renewed(key, record, moment)) {
         key->hash = record->hash;
         key->expiry = kv_value_expiry(record->value);
+        key->renewed_at = truth->sim->now;
         return;
     }
     if (key->expiry != 0 && key->expiry <= moment->log_time_ms)

@@ -25,6 +25,7 @@ struct sim_true_key {
     const struct sim_cluster_group *owner; /* or the last one */
     uint64_t hash;                         /* of its pair now; 0: there is none */
     uint64_t expiry;                       /* of that pair */
+    wire_time renewed_at;                  /* when its last renewal was chosen; 0: never */
     uint64_t version;                      /* the highest that it had */
     struct sim_change *changes;            /* all of them, in order */
     size_t count;                          /* how many */
