@@ -229,10 +229,12 @@ void sim_repair_spread_wrong_state(struct sim *sim)
     sim_pass(sim, SETTLED_WITHIN);
     for (int i = 1; i < right; i++)
         target.nodes[i]->is_suspect = true; /* the operator may overrule those that are stranded */
-    if (is_stranded(sim, target.nodes[0]))
-        give_in(sim, &target);
-    else
+    bool was_stranded = is_stranded(sim, target.nodes[0]);
+    if (!was_stranded)
         keep(sim, &target, target.nodes[0]);
+    /* A short log may be cut before the kept replica has found that the others now agree with it. */
+    if (is_stranded(sim, target.nodes[0]) && (was_stranded || sim->weather.has_small_limits))
+        give_in(sim, &target);
     sim_converge(sim);
     for (int i = 0; i < target.count; i++) {
         target.nodes[i]->diverges = target.nodes[i]->is_suspect = false;
