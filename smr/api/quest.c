@@ -97,12 +97,18 @@ static void submit_use(const struct smr_quest *self, wire_time now, uint64_t fea
     wire_writer_free(&entry);
 }
 
+/* The group may be new. A USE of fewer features would then end its founding before it began. */
+static bool awaits_applier(const struct smr_quest *self)
+{
+    return self->knows_founder && self->used == 0 && !self->is_founding;
+}
+
 static void order(struct smr_quest *self, wire_time now, struct smr_out *out)
 {
     uint64_t features = (missing(self) | demanded(self, now)) & agreed(self, now);
     wire_time pause = demanded(self, now) != 0 ? SMR_QUEST_AGAIN : SMR_QUEST_PATIENCE / 2;
     bool is_due = self->ordered == 0 || now - self->ordered >= pause;
-    if (!self->leads || features == 0 || !is_due || !can_commit(self, now))
+    if (!self->leads || features == 0 || !is_due || awaits_applier(self) || !can_commit(self, now))
         return;
     self->ordered = now;
     submit_use(self, now, features, out);

@@ -304,8 +304,9 @@ TEST(test_founder_does_not_shut_out_an_older_replica_that_is_there)
     stand_free(stand);
 }
 
-/* The first leader was lost before its USE was chosen, or (odd loop index) after. Replica 2 is down. */
-TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 2)
+/* The first leader was lost before its USE was chosen, or (odd loop index) after. Replica 2 is down,
+ * or (from index 2 on) all replicas answer before the applier does. */
+TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 4)
 {
     static struct smr_machine_ops machine = {.describe = counting_machine_describe,
                                              .features = ALL};
@@ -315,11 +316,13 @@ TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 2)
     struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     lead(stand, 4, false, 0);
     hear(stand, 1, ALL, 0);
+    for (wire_replica i = 0; i < 3 && _i >= 2; i++)
+        hear(stand, i, ALL, 0);
     ck_assert_uint_eq(ordered(stand), 0); /* its applier has not answered yet */
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
-    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = _i == 0 ? 0 : RELEASED}));
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = _i % 2 ? RELEASED : 0}));
     hear(stand, 0, ALL, 0);
-    ck_assert_uint_eq(ordered(stand), _i == 0 ? ALL : 0);
+    ck_assert_uint_eq(ordered(stand), _i % 2 == 0 ? ALL : 0);
     stand_free(stand);
 }
 
