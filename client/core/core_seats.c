@@ -25,6 +25,16 @@ void seats_ask(struct client_core *core)
     }
 }
 
+/* Another cluster's manager takes a number with each reply, since replies name no cluster. So in
+ * trouble a place that has lost its number keeps its turn if it still answers. */
+static bool has_turn(const struct client_core *core, const struct client_manager *place)
+{
+    const struct group *group = &core->managers;
+    if (place->number != WIRE_NO_REPLICA)
+        return place->number < core->list.total;
+    return group->trouble != CLIENT_TROUBLE_NONE && place->heard > group->trouble_since;
+}
+
 void seats_fit_group(struct client_core *core)
 {
     struct group *group = &core->managers;
@@ -33,7 +43,7 @@ void seats_fit_group(struct client_core *core)
     group->replica_count = core->list.count;
     group->skipped = 0;
     for (wire_replica i = 0; i < core->list.count && are_known; i++)
-        group->skipped |= (unsigned)(core->list.places[i].number >= core->list.total) << i;
+        group->skipped |= (unsigned)!has_turn(core, &core->list.places[i]) << i;
 }
 
 void client_core_count_managers(struct client_core *core, uint8_t total)

@@ -264,6 +264,8 @@ MUTANTS = [
     ("calls of one client on one key sent at once", "client/core/core_order.c", "is_ordered(call) ?", "false ?"),
 
     # --- what only unit tests come to ------------------------------------------------------------------
+    ("other cluster's manager hides the own one", "client/core/core_seats.c",
+     "place->heard > group->trouble_since", "false", "unit-client"),
     ("any hint followed at once", "client/core/core_request.c",
      "if (leader == from || leader >= group->replica_count || !ballot_less(group->ballot, ballot))",
      "if (leader == from || leader >= group->replica_count)", "unit-client-core"),
@@ -849,6 +851,8 @@ MUTANTS = [
      "    return count >= smr_quorum(self->replica_count);", "    return count > 0;", "unit-smr"),
     ("founder leaves undone what a lost first leader began", "smr/api/quest.c",
      "self->leads && self->knows_founder)", "self->leads && false)", "unit-smr"),
+    ("founder orders features before its applier answers", "smr/api/quest.c",
+     "return self->knows_founder && ", "return false && ", "unit-smr"),
     ("silent replica taken for an older one", "smr/api/quest.c",
      "is_overdue(self, now) && has_older_replica(self, needs);",
      "is_overdue(self, now) || has_older_replica(self, needs);", "unit-smr"),

@@ -140,6 +140,31 @@ TEST(test_calls_fail_and_name_both_clusters_until_their_own_is_back)
     ck_assert_uint_eq(world->done_count, 0);
 }
 
+/* Both clusters have one manager, so both answer as manager 0. */
+TEST(test_other_clusters_manager_does_not_hide_the_own_one)
+{
+    const struct client_endpoint own = {WIRE_GROUP_MANAGERS, 2};
+    connect_client(3);
+    client_core_doubt_shape(world->core, world->now, &world->out);
+    world_carry_out(world);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    while (sent.to.replica != 0) {
+        world_unsent(world, &sent);
+        expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    }
+    for (int tries = 0; sent.to.replica != own.replica; tries++) {
+        struct wire_writer figures = {0};
+        ck_assert_int_lt(tries, 5);
+        wire_figure_number(&figures, "map.managers", 1);
+        deliver(own, (struct wire_message){.type = WIRE_MESSAGE_STATUS,
+                                           .sender.group = WIRE_GROUP_MANAGERS,
+                                           .payload = wire_writer_take(&figures)});
+        wire_writer_free(&figures);
+        world_reply_map(world, &sent, OTHER, 1, 1);
+        expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    }
+}
+
 TEST(test_timeout_names_both_clusters)
 {
     connect_client(1);
