@@ -234,15 +234,15 @@ static bool is_served(struct sim *sim)
 }
 
 /* A transaction over partitions holds its locks for several round trips and commits, and all open calls may queue
- * behind each other. That counts only between far replicas, where all disks are slow, or where a chain has a small
- * backlog: its members refuse slots even after healing, and the whole chain waits until they are sent again. */
+ * behind each other. That counts only between far replicas, where all disks are slow, or with a small backlog:
+ * then followers refuse slots even after healing, and commits wait until the leader sends them again. */
 static wire_time answer_within(const struct sim *sim)
 {
     wire_time calls = 0;
     for (int i = 0; i < sim->client_count && sim->workload.guarded > 0 && sim->admin.partitions_max > 1; i++)
         calls += sim->clients[i].pipeline;
     const struct sim_weather *w = &sim->weather;
-    wire_time refusal = sim->chain && w->checkpointing.backlog_bytes != 0 ? 2 * w->timing.resend : 0;
+    wire_time refusal = w->checkpointing.backlog_bytes != 0 ? 2 * w->timing.resend : 0;
     return SIM_ANSWER_WITHIN + calls * (LOCKED_ROUND_TRIPS * 2 * w->distance + LOCKED_COMMITS * w->commit_min + refusal);
 }
 
