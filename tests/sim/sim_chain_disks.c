@@ -20,7 +20,9 @@ struct story {
     struct sim_node *nodes;                                /* of the group */
     int count;                                             /* of them in use */
     struct sim_directory copies[COPIES][SIM_REPLICAS_MAX]; /* the older first */
-    wire_slot acked; /* when the chain stopped for good; 0: it has not */
+    wire_slot acked;         /* when the chain stopped for good; 0: it has not */
+    struct sim_node *intact; /* a member that keeps its disk, or NULL */
+    struct sim_node *absent; /* stays down while the intact one is a member, or NULL */
 };
 
 /* --- the invariant ---------------------------------------------------------------------------- */
@@ -105,22 +107,33 @@ static bool is_served(const struct story *self)
     return all;
 }
 
+static void start_absent(struct story *self)
+{
+    if (self->absent != NULL)
+        start(self, self->absent);
+    self->absent = NULL;
+}
+
+/* The managers remove the intact member if it finds them late. Old disks then wait for all replicas. */
 static void await_service(struct story *self)
 {
     for (wire_time end = self->sim->now + CHANGED_WITHIN; !is_served(self);) {
         pass(self, LOOK_EVERY);
+        if (self->absent != NULL &&
+            wire_chain_place(&self->group->chain, self->intact->replica) < 0)
+            start_absent(self);
         if (self->sim->now > end)
             sim_fail(self->sim, "the chain of %s does not serve again", self->nodes->name);
     }
 }
 
-/* In any order. `absent` stays down, and may be NULL. */
-static void start_all(struct story *self, const struct sim_node *absent)
+/* In any order. The absent replica stays down. */
+static void start_all(struct story *self)
 {
     int first = (int)sim_below(self->sim, (uint64_t)self->count);
     for (int i = 0; i < self->count; i++) {
         struct sim_node *node = &self->nodes[(first + i) % self->count];
-        if (node != absent)
+        if (node != self->absent)
             start(self, node);
         pass(self, (wire_time)sim_below(self->sim, STARTS_APART));
     }
@@ -156,7 +169,7 @@ static void copy_and_go_on(struct story *self, struct sim_directory *copies, uns
     stop_all(self);
     for (int i = 0; i < self->count; i++)
         copies[i] = sim_copy_of(&self->nodes[i].dir);
-    start_all(self, NULL);
+    start_all(self);
     for (uint64_t n = sim_below(self->sim, (uint64_t)self->count + 1); n > 0; n--) {
         start(self, remove_any(self, writes));
         await_service(self);
@@ -228,15 +241,14 @@ static void start_on_old_disks(struct story *self)
         pass(self, LOOK_EVERY);
     stop_all(self);
     self->acked = self->group->agreement.applied;
-    struct sim_node *intact = put_back(self);
+    self->intact = put_back(self);
     struct sim_node *absent = any_node(self);
-    if (intact == NULL || absent == intact || sim_chance(self->sim, 600))
-        absent = NULL;
+    if (self->intact != NULL && absent != self->intact && !sim_chance(self->sim, 600))
+        self->absent = absent;
     pass(self, STOP_LASTS);
-    start_all(self, absent);
+    start_all(self);
     sim_serve_new_client(self->sim);
-    if (absent != NULL)
-        start(self, absent);
+    start_absent(self);
     await_service(self);
 }
 
