@@ -203,6 +203,9 @@ void sim_repair_spread_wrong_state(struct sim *sim)
     }
     sim_note(sim, "%-4s ******** applies altered batches from now on", wrong->name);
     wrong->diverges = wrong->is_suspect = true;
+    /* A retired replica that still runs may copy the wrong state, and nobody repairs it. */
+    for (int i = target.group->plan.seats; i < target.group->replica_count; i++)
+        sim->nodes[target.group->first_node + i].is_suspect = true;
     for (int i = 0; i < right; i++)
         sim_node_start(sim, target.nodes[i]);
     sim_pass(sim, WITNESSED_WITHIN);
