@@ -43,10 +43,13 @@ static bool uses_features(const struct sim *sim, const struct sim_node *node)
 {
     struct wire_writer figures = {0};
     struct wire_figure figure;
+    uint64_t needed = WIRE_FEATURES_FORMAT_6;
+    if (sim->workload.ranges && !sim_node_is_quepaxa(sim, node)) /* QuePaxa begins with them */
+        needed |= WIRE_FEATURE_RANGES;
     node->roles.applier.ops->figures(node->roles.applier.self,
                                      sim_clock_now(&node->clock, sim->now), &figures);
     bool uses = wire_figure_find(wire_writer_span(&figures), "applier.features", &figure) &&
-                (WIRE_FEATURES_FORMAT_6 & ~figure.number) == 0;
+                (needed & ~figure.number) == 0;
     wire_writer_free(&figures);
     return uses;
 }
