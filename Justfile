@@ -29,13 +29,13 @@ default:
 # kill a leader under load, and check every write
 [group('1 first steps'), no-exit-message]
 demo *args:
-    @tools/build rel
+    @tools/build programs
     @exec tools/faults/demo "$@"
 
 # start a local cluster in the background, or those of its nodes that do not run (by default 3 managers and 2 partitions of 3 replicas); other numbers resize it; `--engine NAME` adds an engine for Redis clients
 [group('1 first steps'), no-exit-message]
 up managers='' partitions='' rf='' *rest:
-    @tools/build rel
+    @tools/build programs
     @exec tools/cluster up "$@"
 
 # call the local cluster: a shell on a terminal, calls on stdin in a pipe, or one call (`just client get k`)
@@ -66,7 +66,7 @@ admin *args:
 # show what the directory of a stopped server or manager holds, and check every checksum in it
 [group('1 first steps'), no-exit-message]
 inspect dir *args:
-    @tools/build rel
+    @tools/build programs
     @exec .build/rel/tools/inspect/madkv-inspect "$@"
 
 # stop the local cluster and keep its data (`just down --wipe`: remove it too)
@@ -84,7 +84,7 @@ wipe:
 deps:
     @exec tools/deps test
 
-# build what has changed, in .build/: rel (release), debug, asan, tsan or clang
+# build what has changed, in .build/: rel (release), programs (rel without the tests), debug, asan, tsan or clang
 [group('2 build'), no-exit-message]
 build kind='rel' *rest:
     @exec tools/build "$@"

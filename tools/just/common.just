@@ -14,7 +14,7 @@ deps:
 # build the programs, in .build/rel
 [no-exit-message]
 build:
-    @cd {{ root }} && exec tools/build rel
+    @cd {{ root }} && exec tools/build programs
 
 # remove the build directories (never data)
 [no-exit-message]
@@ -29,9 +29,9 @@ kill:
 # write the report (report/proj<n>.md) from the logs of its runs; if runs are missing, name them and offer to make them
 [no-exit-message]
 report *args:
-    @cd {{ root }} && tools/build rel && exec tools/report/report {{ project }} "$@"
+    @cd {{ root }} && tools/build programs && exec tools/report/report {{ project }} "$@"
 
 # make the runs that are missing, or `again` all of them, each on a fresh service; then write the report
 [no-exit-message]
 report-all which='all' *args:
-    @cd {{ root }} && tools/build rel && { tools/deps report || true; } && exec tools/report/report {{ project }} "$@"
+    @cd {{ root }} && tools/build programs && { tools/deps report || true; } && exec tools/report/report {{ project }} "$@"

@@ -31,14 +31,14 @@ service node='s0' manager='127.0.0.1:3666' servers='127.0.0.1:3777,127.0.0.1:377
 # fuzz the running service: 5 clients, 5,000 calls each, the same 5 keys; exits 0 on PASSED only
 [no-exit-message]
 fuzz nservers='1' crashing='no' manager='127.0.0.1:3666' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/fuzz p2 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/fuzz p2 "$@"
 
 # benchmark the running service with YCSB: 1,000 records, then 10,000 calls a client, workload a to f
 [no-exit-message]
 bench nclis='' wload='' nservers='3' manager='127.0.0.1:3666' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/benchmark p2 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/benchmark p2 "$@"
 
 # start three servers and kill one: the others answer, and it comes back with the latest values
 [no-exit-message]
 testcase num='1' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/testcases p2 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/testcases p2 "$@"

@@ -31,32 +31,32 @@ service node='s0.0' managers='127.0.0.1:3666,127.0.0.1:3667,127.0.0.1:3668' mana
 # fuzz the running service: 5 clients, 5,000 calls each, the same 5 keys; exits 0 on PASSED only
 [no-exit-message]
 fuzz server_rf='5' crashing='no' managers='127.0.0.1:3666,127.0.0.1:3667,127.0.0.1:3668' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/fuzz p3 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/fuzz p3 "$@"
 
 # benchmark the running service with YCSB: 1,000 records, then 10,000 calls a client, workload a to f
 [no-exit-message]
 bench nclis='' wload='' server_rf='3' managers='127.0.0.1:3666,127.0.0.1:3667,127.0.0.1:3668' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/benchmark p3 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/benchmark p3 "$@"
 
 # demonstration 1: a follower dies in each of two partitions, and no client notices
 [no-exit-message]
 demo1 *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/demos 1 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/demos 1 "$@"
 
 # demonstration 2: a partition's leader dies under load; a follower takes over
 [no-exit-message]
 demo2 *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/demos 2 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/demos 2 "$@"
 
 # demonstration 3: the leading manager dies while new clients join
 [no-exit-message]
 demo3 *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/demos 3 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/demos 3 "$@"
 
 # demonstration 4: more replicas die than a partition can lose: calls wait, and get right answers once the replicas are back
 [no-exit-message]
 demo4 *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/demos 4 "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/demos 4 "$@"
 
 alias test1 := demo1
 alias test2 := demo2
@@ -66,4 +66,4 @@ alias test4 := demo4
 # run a demonstration by its number
 [no-exit-message]
 testcase num='' *rest:
-    @cd {{ root }} && tools/build rel && exec tools/course/demos "$@"
+    @cd {{ root }} && tools/build programs && exec tools/course/demos "$@"
