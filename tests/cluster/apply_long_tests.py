@@ -107,7 +107,7 @@ def test_apply_replaces_all_managers(place):
 @in_own_network
 def test_released_clients_follow_the_replacement_of_all_machines(place):
     """They also know the new managers afterwards: the leader that they have found moves again."""
-    builds = [releases.programs(release) for release in (releases.FORMAT_8, releases.FORMAT_9)]
+    builds = [releases.programs(release) for release in releases.since(releases.FORMAT_8)]
     with Machines(place, "abcdef") as machines, contextlib.ExitStack() as stack:
         machines.apply("abc", 1)
         os.environ["MADKV_KEY_FILE"] = place.path("keys/admin.key")

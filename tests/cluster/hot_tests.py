@@ -82,10 +82,10 @@ def test_hot_keys_keep_their_order_and_sums_while_leaders_die(place: Place, prot
         wait_until("a reservation", lambda: play(program, 1) or count_members(cluster))
 
 
-@pytest.mark.slow
-def test_hot_keys_work_before_amid_and_after_an_upgrade(place: Place) -> None:
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_9))
+def test_hot_keys_work_before_amid_and_after_an_upgrade(place: Place, release: str) -> None:
     environment = library_environment()
-    with place.cluster(1, 2, 3, build=releases.programs(releases.ALL[-1])) as cluster, \
+    with place.cluster(1, 2, 3, build=releases.programs(release)) as cluster, \
             start_rounds(cluster, environment) as program:
         for name in cluster.servers:
             play(program, 1)

@@ -158,7 +158,15 @@ def exports(directory):
     return {soname, *(line.split()[-1].replace("@@", "@") for line in symbols.splitlines())}
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize("release", WITH_SHARED_LIBRARY)
+def test_shared_library_exports_each_function_of_a_released_header(place, release):
+    """Unlike the next test, this one needs no build of the release."""
+    header = read(os.path.join(released_client(place, release), "madkv.h"))
+    declared = {f"{name}@MADKV_0" for name in re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header, re.M)}
+    require("madkv_open@MADKV_0" in declared, f"{release} declares only {declared}")
+    require(not (lost := declared - exports(library_directory())), f"the library lacks {sorted(lost)}")
+
+
 @pytest.mark.parametrize("release", WITH_SHARED_LIBRARY)
 def test_shared_library_keeps_its_soname_and_each_released_symbol(_place, release):
     released = exports(releases.python(releases.programs(release))["LD_LIBRARY_PATH"])

@@ -338,7 +338,6 @@ def test_claims_and_the_arguments_of_acquire(_place):
         """)
 
 
-@pytest.mark.slow
 @pytest.mark.cases("turns", few=1, many=6)
 def test_living_holders_keep_their_locks_whatever_they_do(place, turns):
     """Two processes take turns at each lock, for longer than its TTL. Leaders die, and the other partition is down."""
@@ -404,8 +403,7 @@ def test_example_of_service_discovery_survives_each_death(place):
         planned()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [releases.FORMAT_8, releases.FORMAT_9])
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_8))
 def test_released_and_new_clients_exclude_each_other(place, release):
     """While leaders die and holders are stopped. Tokens rise with the count."""
     builds = {"threads": releases.programs(release), "tasks": "rel"}

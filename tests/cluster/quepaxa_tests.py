@@ -12,7 +12,6 @@ from lab.checks import figure, kill, require, wait_level
 from lab.load import judged_load
 
 
-@pytest.mark.slow
 def test_leader_of_quepaxa_killed_again_and_again_loses_nothing(place):
     kill_leaders_in_a_row(place, local.QUEPAXA)
 
@@ -42,14 +41,13 @@ def test_quepaxa_refuses_reads_that_need_a_lease(place):
         come_back(cluster, "s0.1")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", releases.ALL)
 def test_released_clients_call_quepaxa_while_its_leader_dies(place, release):
     released = releases.programs(release)
     with place.cluster(managers=1, partitions=2, protocol=local.QUEPAXA) as cluster:
         new = cluster.build
         require_programs(cluster, released, release)
-        if release in (releases.FORMAT_8, releases.FORMAT_9):
+        if release in releases.since(releases.FORMAT_8):
             require_backup(cluster, released, place.path("backup"))
         with judged_load(place, cluster, clients=2, fresh=0.1) as load:
             load.wait(200)
@@ -60,7 +58,6 @@ def test_released_clients_call_quepaxa_while_its_leader_dies(place, release):
         cluster.build = new
 
 
-@pytest.mark.slow
 def test_released_server_cannot_join_quepaxa(place):
     """The map tells it MultiPaxos, for the sake of released clients."""
     released = releases.programs(releases.FORMAT_8)

@@ -116,7 +116,6 @@ def test_client_warns_once_inside_its_own_transaction():
         """)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("partitions", (1, 3))
 def test_transactions_reach_their_limits_and_name_them(place, partitions):
     with place.cluster(1, partitions, 1) as cluster:
@@ -201,7 +200,6 @@ def test_range_within_a_tag_needs_one_partition(place):
             """, cluster.manager_addrs)
 
 
-@pytest.mark.slow
 def test_released_server_refuses_ranges_until_it_is_upgraded(place):
     program = """
         kv = madkv.Client(sys.argv[1], notice=None)
@@ -250,11 +248,11 @@ with concurrent.futures.ThreadPoolExecutor(20) as threads, madkv.Client(sys.argv
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
-def test_example_keeps_its_rule_while_leaders_die_and_partitions_are_added(place, protocol):
-    """A backup by the last release's tool keeps it, too."""
-    released = releases.programs(releases.FORMAT_9)
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_9))
+def test_example_keeps_its_rule_while_leaders_die_and_partitions_are_added(place, protocol, release):
+    """A backup by a release's tool keeps it, too."""
+    released = releases.programs(release)
     with place.cluster(1, 1, 3, protocol=protocol) as cluster, running(
             [sys.executable, "-c", SCHOOL, cluster.manager_addrs, os.path.join(local.ROOT, "client", "examples")],
             library_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, text=True) as school:

@@ -21,7 +21,9 @@ from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
 # The released commits, by their record format.
-ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9 = "d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade"
+ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10 = (
+    "d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade", "996026f")
+NEWEST = ALL[-1]
 # Begins the names of their builds, which are not optimized: `tools/bench/measure regress c9a539e` must not find one.
 RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
@@ -30,7 +32,13 @@ PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client
 LATER_PROGRAMS = ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis", "tools/admin/madkv-admin")
 MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS,
                  FORMAT_8: ("client/libmadkv.so.0.2.0", *LATER_PROGRAMS[1:]),
-                 FORMAT_9: ("client/libmadkv.so.0.3.0", *LATER_PROGRAMS[1:])}
+                 FORMAT_9: ("client/libmadkv.so.0.3.0", *LATER_PROGRAMS[1:]),
+                 FORMAT_10: ("client/libmadkv.so.0.4.0", *LATER_PROGRAMS[1:])}
+
+
+def since(release):
+    """That release, and all later ones."""
+    return ALL[ALL.index(release):]
 
 
 # -- its programs
@@ -38,6 +46,8 @@ MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAM
 def programs(release=FORMAT_3):
     """The build of a release's programs, as lab.cluster names builds. The first caller builds them, which takes some
     twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
+    require(release == NEWEST or os.environ.get("MADKV_TIER", "3") == "3",
+            f"CI builds only the newest release, and this test needs {release}: give it tier 3 in tests/budget.txt")
     directory = local.build_directory(RELEASED + release)
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "a", encoding="ascii") as lock:

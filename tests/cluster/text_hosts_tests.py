@@ -16,8 +16,6 @@ from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import read
 
-pytestmark = pytest.mark.slow
-
 DATA = "/var/lib/private/madkv"
 # Brings about the problem of an entry of the runbook.
 CAUSES = {
@@ -123,7 +121,7 @@ def test_pages_restart_and_resize_by_hand(place):
 @on_debian
 def test_pages_upgrade_the_last_release_under_real_systemd(place):
     """Under load, with one way back. Then the pages that need systemd, or touch its directories, follow."""
-    with DebianMachines(place, "abc", released_package(releases.ALL[-1])) as machines:
+    with DebianMachines(place, "abc", released_package(releases.FORMAT_9)) as machines:
         for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
             os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
             shutil.copy(package, folder)

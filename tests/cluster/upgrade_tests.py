@@ -13,9 +13,11 @@ import subprocess
 import pytest
 
 import releases
+from access_tests import require_refused
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
+from keys_tests import call
 from nodes import come_back, die_at, flags_of, run_node
-from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9
+from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10
 from lab.checks import figure, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.processes import read
@@ -25,6 +27,11 @@ MOUNT_BYTES = 256 << 20
 SPARE_BYTES = 9 << 20   # enough to start with, too little for a second log
 PLACES = ("convert.before", "convert.copied", "convert.after")
 LARGE_PARTS, ACCESS, NOTES, MANAGERS = (1 << bit for bit in (13, 15, 16, 17))   # wire/log/feature.h
+ORIGIN, TRIM, DATES, RENEWALS, RANGES, HOT_KEYS = (1 << bit for bit in (18, 20, 21, 22, 23, 24))
+FEATURES = {   # that the managers and the partitions of these directories use
+    "features": (ACCESS | NOTES | MANAGERS, LARGE_PARTS),
+    "restored": (ORIGIN | DATES, TRIM | RENEWALS | RANGES | HOT_KEYS),
+}
 
 
 def require_life(cluster):
@@ -34,9 +41,9 @@ def require_life(cluster):
     require(left and 0 < int(left[1]) <= 1_000_000_000, f"how long it lives: {dumped[:300]}")
 
 
-def require_features(cluster):
-    """The groups still use the features of format 9, and the managers still know the last backup."""
-    for name, features in (("m.0", ACCESS | NOTES | MANAGERS), ("s0.0", LARGE_PARTS), ("s1.0", LARGE_PARTS)):
+def require_features(cluster, of_managers, of_partitions):
+    """The groups still use these features, and the managers still know the last backup."""
+    for name, features in (("m.0", of_managers), ("s0.0", of_partitions), ("s1.0", of_partitions)):
         used = figure(cluster, name, "applier.features")
         require(used & features == features, f"{name} uses the features {used:#x}, expected {features:#x} among them")
     require(figure(cluster, "m.0", "map.backup_time_s") > 0, "the managers have forgotten the backup")
@@ -77,6 +84,9 @@ def wait_logged(cluster, words):
     test_released_cluster_of_format_8_that_retired_a_partition_is_served=("repartitioned", FORMAT_8),
     test_released_quepaxa_replicas_that_were_killed_under_load_are_served=("quepaxa-3", FORMAT_9),
     test_released_cluster_that_used_each_feature_of_format_9_is_served=("features", FORMAT_9),
+    test_released_raft_replicas_of_format_10_that_were_killed_under_load_are_served=("raft-3", FORMAT_10),
+    test_released_chain_of_format_10_that_was_killed_under_load_is_served=("chain-3", FORMAT_10),
+    test_released_cluster_that_used_each_feature_of_format_10_is_served=("restored", FORMAT_10),
 )
 @in_own_network
 def test_directories(place, name, release):
@@ -90,8 +100,8 @@ def test_directories(place, name, release):
             made.require_pairs(cluster.client())
             if "lives" in made.manifest["pairs"]:
                 require_life(cluster)
-            if name == "features":
-                require_features(cluster)
+            if name in FEATURES:
+                require_features(cluster, *FEATURES[name])
             with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
     for node in cluster.names:
@@ -115,6 +125,7 @@ def test_released_service_without_managers_is_served(place):
     test_backup_of_commit_3015e02_is_restored=FORMAT_6,
     test_backup_of_commit_f13f9c0_is_restored=FORMAT_8,
     test_backup_of_commit_744dade_is_restored=FORMAT_9,
+    test_backup_of_commit_996026f_is_restored=FORMAT_10,
 )
 def test_restore(place, release):
     """A backup of two partitions into one."""
@@ -125,7 +136,20 @@ def test_restore(place, release):
         made.require_pairs(cluster.client())
 
 
-@pytest.mark.parametrize("release", [FORMAT_8, FORMAT_9])
+def test_released_backup_of_format_3_brings_back_its_list_of_clients(place):
+    """The new cluster begins with key files that still admit a client that the backup has revoked."""
+    made = releases.Directories("backup-keys", FORMAT_10)
+    made.unpack(place.directory)
+    os.environ.update(releases.keys_in(place.path("old")))
+    revoked = place.path("old/keys/revoked.key")
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        call(cluster, revoked, "scan").succeeded()
+        run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")]).succeeded()
+        made.require_pairs(cluster.client())
+        require_refused(cluster, "s0.0", revoked)
+
+
+@pytest.mark.parametrize("release", releases.since(FORMAT_8))
 def test_dump_of_a_released_version_is_loaded(place, release):
     made = releases.Directories("backup", release)
     made.unpack(place.directory)
@@ -174,7 +198,6 @@ def test_conversion_with_deaths(place, name):
             f"the directories hold {sorted(left)}")
 
 
-@pytest.mark.slow
 @in_own_network
 def test_released_program_opens_a_directory_until_its_conversion_is_complete(place):
     """After a death on the way it serves as before; afterwards it refuses the directory, and says why."""

@@ -267,7 +267,7 @@ def test_engine_takes_a_snapshot_after_costly_work(place):
 
 # -- released versions
 
-@pytest.mark.parametrize("release", [releases.FORMAT_8, releases.FORMAT_9])
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_8))
 def test_engine_of_the_first_format_opens_and_its_processes_work_beside_new_ones(place, release):
     """Workers use an old and a new process, while the owner is an old and a new one in turn."""
     old = releases.programs(release)

@@ -181,7 +181,7 @@ def test_engine_import_names_the_cause_of_each_refusal(place: Place) -> None:
         require(not engine.keys("") and not list(memory.iterdir()), "a refusal has left something")
 
 
-@pytest.mark.parametrize("release", [None, releases.FORMAT_9])
+@pytest.mark.parametrize("release", [None, *releases.since(releases.FORMAT_9)])
 def test_engine_keeps_its_name_free_until_the_first_write(place: Place, release: str | None) -> None:
     """Health checks reach an owner and a process that forwards, which may be of a release."""
     build = releases.programs(release) if release else None
