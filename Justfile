@@ -132,7 +132,7 @@ torment seconds='600' rf='3' *args:
     @tools/build rel
     @exec tools/torment "$@"
 
-# run all three tiers of tests, with mutants, fresh seeds and all repetitions; `--part 2/8` or `--only STAGE` runs a part
+# run all three tiers of tests, with mutants, older releases and full sizes; `--part NAME` (tests/budget.txt) or `--only STAGE` runs a part
 [group('4 test for longer'), no-exit-message]
 test-nightly *args:
     @exec tests/run --nightly "$@"

@@ -1,8 +1,10 @@
-"""Selects and orders the tests, and gives each its environment. summary.py reports the results."""
+"""Selects and orders the tests, and gives each its environment. steps.py runs them, and summary.py reports."""
 
 import argparse
 import ctypes
 import fcntl
+import functools
+import json
 import os
 import re
 import shutil
@@ -11,6 +13,9 @@ import sys
 import zlib
 
 import pytest
+
+import budget
+from steps import WORKERS
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [os.path.join(TOP, folder) for folder in ("tools", "tests/cluster")]
@@ -31,9 +36,12 @@ NIGHTLY_STAGES = ("mutants", "models", "seeds", "clang", "arm64")  # of the thir
 
 
 def part(text):
+    if text in budget.parts():
+        return text
     found = re.fullmatch(r"([0-9]{1,4})/([0-9]{1,4})", text)
     if not found or not 1 <= int(found[1]) <= int(found[2]):
-        raise argparse.ArgumentTypeError(f"given '{text}', expected K/N with K from 1 to N, such as 2/8")
+        raise argparse.ArgumentTypeError(f"given '{text}', expected K/N with K from 1 to N, such as 2/8, or one of "
+                                         + ", ".join(budget.parts()))
     return int(found[1]), int(found[2])
 
 
@@ -41,7 +49,9 @@ def pytest_addoption(parser):
     option = parser.getgroup("madkv").addoption
     option("--stage", action="append", default=[], help="only the tests of this stage (repeatable)")
     option("--tier", choices=("1", "2", "3"), help="only the tests of this tier")
-    option("--part", type=part, default=(1, 1), metavar="K/N", help="only the K-th of N parts of the selected tests")
+    option("--part", type=part, default=(1, 1), help="only this part of tests/budget.txt, or the K-th of N: K/N")
+    option("--step", action="append", choices=list(WORKERS), help="only the tests of this step (repeatable)")
+    option("--planned", metavar="FILE", help=argparse.SUPPRESS)  # steps.py names the tests of one step there
     option("--named", action="append", default=[], metavar="TEXT", help="only tests whose name holds TEXT (repeatable)")
     option("--long", action="store_true", help="the long tests instead of the others")
     option("--repeat", type=int, default=1, metavar="N", help="run each test N times")
@@ -56,23 +66,38 @@ def stage_of(item):
 
 
 def tier_of(item):
-    if has(item, "nightly") or has(item, "long") or stage_of(item) in NIGHTLY_STAGES:
-        return "3"
-    return "2" if has(item, "slow") or has(item, "npm") else "1"
+    return "3" if has(item, "long") or stage_of(item) in NIGHTLY_STAGES else budget.row_of(item.nodeid).tier
 
 
-def is_in_part(item, number, count):
+def step_of(item):
+    if has(item, "step"):
+        return item.get_closest_marker("step").args[0]
+    if has(item, "alone"):
+        return "alone"
+    if stage_of(item) in ("style", "lint"):
+        return "checks"
+    return "clusters" if item.nodeid.startswith(("tests/cluster/", "tests/fault_")) else "compute"
+
+
+def is_in_part(item, wanted):
     """Goes by the name alone, so that the parts fit together even if each runs on another machine."""
+    if isinstance(wanted, str):
+        return budget.row_of(item.nodeid).part == wanted
+    number, count = wanted
     return zlib.crc32(item.nodeid.encode()) % count == number - 1
+
+
+def passes_filters(item, option):
+    return ((not option.stage or stage_of(item) in option.stage) and (not option.step or step_of(item) in option.step)
+            and (not option.named or any(text in item.name for text in option.named))
+            and option.tier in (None, tier_of(item)) and is_in_part(item, option.part))
 
 
 def is_selected(item, option):
     """The third tier runs only if the command asks for it: as a whole, or by the name of a test or a stage."""
-    if option.stage and stage_of(item) not in option.stage:
+    if not passes_filters(item, option):
         return False
-    if option.named and not any(text in item.name for text in option.named):
-        return False
-    if option.tier not in (None, tier_of(item)) or not is_in_part(item, *option.part):
+    if stage_of(item) == "seeds" and not (option.stage or option.named):  # a search, which may fail on any commit
         return False
     if option.long:
         return has(item, "long")
@@ -82,13 +107,24 @@ def is_selected(item, option):
 
 
 def rank(item):
-    """Tests that only compute come before the clusters, whose many sessions would leave them little processor time. The
-    longest come first, so that the workers end together."""
-    if has(item, "alone"):
-        return 4
-    if has(item, "early") or has(item, "course"):
-        return 0
-    return 1 if not item.nodeid.startswith(("tests/cluster/", "tests/fault_")) else 2 if has(item, "slow") else 3
+    """The longest come first, so that the workers end together. The course's tests all run on one worker."""
+    row = budget.row_of(item.nodeid)
+    allowance = row.full if os.environ.get("MADKV_NIGHTLY") == "1" else row.small
+    return not has(item, "course"), -allowance if "::" in row.prefix else 0
+
+
+@functools.cache
+def planned(path):
+    with open(path, encoding="utf-8") as file:
+        return set(json.load(file))
+
+
+def pytest_ignore_collect(collection_path, config):
+    """The workers of a step import only the files with its tests."""
+    if config.option.planned and collection_path.name.endswith("_tests.py"):
+        prefix = os.path.relpath(collection_path, TOP) + "::"
+        return not any(name.startswith(prefix) for name in planned(config.option.planned))
+    return None
 
 
 def pytest_generate_tests(metafunc):
@@ -103,13 +139,14 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         if item.nodeid.startswith("tests/sim/viewer/"):
             item.add_marker(pytest.mark.stage("viewer"))
-            item.add_marker("slow")
         elif not has(item, "stage"):
             item.add_marker(pytest.mark.stage("unit"))
-        for group in ("course", "alone"):
-            if has(item, group):
-                item.add_marker(pytest.mark.xdist_group(group))
-        (chosen if is_selected(item, config.option) else left_out).append(item)
+        item.add_marker(pytest.mark.step(step_of(item)))
+        if has(item, "course"):
+            item.add_marker(pytest.mark.xdist_group("course"))
+        option = config.option
+        is_chosen = item.nodeid in planned(option.planned) if option.planned else is_selected(item, option)
+        (chosen if is_chosen else left_out).append(item)
     items[:] = sorted(chosen, key=rank)
     config.hook.pytest_deselected(items=left_out)
 
@@ -119,6 +156,7 @@ def own_session(request):
     """pytest-forked gives each test a process. In a session of its own it does not wait behind the compilers and loads
     of other tests. Ctrl-C does not reach that session, so the test ends its processes when pytest ends."""
     os.setsid()
+    os.environ["MADKV_TIER"] = tier_of(request.node)  # for releases.programs
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a script's background job inherits both as ignored
     signal.signal(signal.SIGQUIT, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, lambda *_: os.killpg(0, signal.SIGKILL))

@@ -1,5 +1,6 @@
 """The programs that break a cluster on purpose, and judge it themselves."""
 
+import itertools
 import os
 import subprocess
 
@@ -9,22 +10,12 @@ from harness import need_network, tool
 from lab import cluster as local
 from lab.plans import CUTTING, PLANS
 
-# These run every time, as PROTOCOL-SOCKETS-WHAT, and the other combinations nightly. Other protocols get few plans:
-# the cluster tests kill and restart their nodes.
-ALWAYS = {*(f"multipaxos-libzmq-{what}" for what in (*PLANS, "1", "2", "3", "4")), "chain-libzmq-4",
-          "chain-builtin-partition", "chain-builtin-unmanaged", "raft-mixed-oneway", "raft-mixed-pause",
-          "multipaxos-mixed-30", "chain-libzmq-30", "quepaxa-libzmq-partition", "quepaxa-mixed-30"}
-
-
-def in_chaos(test):
-    return pytest.mark.stage("chaos")(pytest.mark.slow(test))
+in_chaos = pytest.mark.stage("chaos")
 
 
 def combined(whats, kinds=("libzmq", "builtin", "mixed")):
     """Repeats a test for each protocol, kind of sockets and one of `whats`."""
-    names = [f"{protocol}-{sockets}-{what}" for protocol in local.PROTOCOLS for sockets in kinds for what in whats]
-    return pytest.mark.parametrize("protocol, sockets, what", [
-        pytest.param(*name.split("-"), marks=[] if name in ALWAYS else [pytest.mark.nightly]) for name in names])
+    return pytest.mark.parametrize("protocol, sockets, what", itertools.product(local.PROTOCOLS, kinds, whats))
 
 
 def run(command, protocol="multipaxos", sockets="libzmq"):

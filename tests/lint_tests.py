@@ -3,7 +3,7 @@
 New are the C, Python and .js files that tests/lint-exempt does not name; with MADKV_LINT_SINCE, only those that differ
 from that revision of git. clang-tidy reads in the release build how each file is compiled. Its analyzer, which takes
 most of the time, reads the C files of tests/ only with MADKV_LINT_SINCE or MADKV_NIGHTLY=1. Without the latter,
-clang-tidy also leaves out the files that are as in the last release, where they passed.
+clang-tidy and pylint also leave out the files that are as in the last release, where they passed.
 A linter of another release would find other things, so a check is skipped unless its linter is Debian 12's.
 """
 import concurrent.futures
@@ -17,10 +17,11 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+import releases
+
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ".build/rel"
 EXEMPT = "tests/lint-exempt"
-LAST_RELEASE = "744dade"
 FOLDERS = ("actors", "client", "manager", "server", "smr", "tests", "tools", "wire")
 RELEASES = {"clang-format": "14.", "clang-tidy": "14.", "pylint": "2.16.", "mypy": "1.0.",
             "eslint": "6.4."}  # Debian 12's
@@ -86,6 +87,10 @@ def unchanged() -> set[str]:
     return set() if since is None else unchanged_since(since)
 
 
+def needs_slow_linter(path: str) -> bool:
+    return os.environ.get("MADKV_NIGHTLY") == "1" or path not in unchanged_since(releases.NEWEST)
+
+
 def new_files(is_wanted: Callable[[str], bool]) -> list[str]:
     old = set(exempt()) | unchanged()
     return [path for path in files() if path not in old and is_wanted(path)]
@@ -95,7 +100,7 @@ def new_c_files() -> list[str]:
     return new_files(lambda path: path.endswith((".c", ".h")))
 
 
-def new_python(is_wanted: Callable[[str], bool] = lambda _: True) -> tuple[list[str], list[str]]:
+def new_python(is_wanted: Callable[[str], bool]) -> tuple[list[str], list[str]]:
     """Returns two lists: the files that end in .py, and the Python programs that do not."""
     new = new_files(lambda path: is_python(path) and is_wanted(path))
     return [path for path in new if path.endswith(".py")], [path for path in new if not path.endswith(".py")]
@@ -131,16 +136,15 @@ def tidy(path: str) -> list[str]:
 def check_c() -> Iterator[str]:
     """clang-tidy finds nothing in new C files"""
     need("clang-tidy")
-    passed = set() if os.environ.get("MADKV_NIGHTLY") == "1" else unchanged_since(LAST_RELEASE)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for found in pool.map(tidy, (path for path in new_c_files() if path not in passed)):
+        for found in pool.map(tidy, filter(needs_slow_linter, new_c_files())):
             yield from found
 
 
 def check_python() -> Iterator[str]:
     """pylint finds nothing in new Python files"""
     need("pylint")
-    modules, programs = new_python()
+    modules, programs = new_python(needs_slow_linter)
     with tempfile.TemporaryDirectory() as folder:
         # One call reads the libraries once. By a program's own name, pylint would read a module in its place.
         copies = {os.path.join(folder, re.sub(r"\W", "_", path) + ".py"): path for path in programs}
@@ -199,9 +203,9 @@ def check_c_library_is_whole() -> Iterator[str]:
 
 
 @pytest.mark.stage("lint")
-@pytest.mark.slow
-@pytest.mark.early
-@pytest.mark.parametrize("check", [check for name, check in globals().items() if name.startswith("check_")])
+@pytest.mark.parametrize("check", [
+    pytest.param(check, marks=[pytest.mark.step("compute")] if check is check_c_library_is_whole else [])
+    for name, check in globals().items() if name.startswith("check_")])
 def test_linter(check: Callable[[], Iterator[str]]) -> None:
     if found := list(check()):
         pytest.fail("\n".join([str(check.__doc__), *found]), pytrace=False)

@@ -12,13 +12,27 @@ import pytest
 from lab import cluster as local
 from lab.processes import execute
 
-COPIED = ("run", "conftest.py", "summary.py", "pytest.ini")
+COPIED = ("run", "conftest.py", "summary.py", "steps.py", "budget.py", "pytest.ini")
+TABLE = """[one]
+1 300 300 tools/build rel
+1  50  50 tests/
+2   9   9 tests/planted_tests.py::test_costly
+[other]
+3   -   9 tests/planted_tests.py::test_repeated
+"""
+# Each test notes its step, and fails if the tree has a file of that name.
+STEPPED = """import os, pytest
+@pytest.mark.parametrize("step", [pytest.param(step, marks=pytest.mark.step(step))
+                                  for step in 2 * ("alone", "clusters", "compute", "builds", "checks")])
+def test_stepped(step):
+    os.system(f"echo {step} >>order")
+    assert not os.path.exists(step)
+"""
+ORDER = "checks checks rel builds builds compute compute clusters clusters alone alone".split()
 PLANTED = """import os, unittest, pytest
 pytestmark = pytest.mark.stage("style")
 def test_sound(): pass
-@pytest.mark.slow
 def test_costly(): pass
-@pytest.mark.nightly
 def test_repeated(): pass
 @pytest.mark.stage("mutants")
 def test_mutant(): pass
@@ -41,6 +55,10 @@ def small_tree(tmp_path):
     for name in COPIED:
         shutil.copy(os.path.join(local.ROOT, "tests", name), tmp_path / "tests")
     (tmp_path / "tests" / "planted_tests.py").write_text(PLANTED)
+    (tmp_path / "tests" / "budget.txt").write_text(TABLE)
+    (tmp_path / "tools").mkdir()
+    (tmp_path / "tools" / "build").write_text('#!/bin/sh\n[ "$*" != rel ] || { echo rel >>order; [ ! -e rel ]; }\n')
+    (tmp_path / "tools" / "build").chmod(0o755)
 
     def run(words, status, last, *texts):
         said = execute([str(tmp_path / "tests" / "run"), "--only=style", "-n0", *words.split()], joined=True,
@@ -86,9 +104,7 @@ def test_second_tier_adds_to_the_results_of_the_first(run):
     run("--results=results --tier=2", 1, "2 passed, 4 failed")
 
 
-def test_third_tier_runs_only_if_asked_for(run, tmp_path):
-    (tmp_path / "tools").mkdir()
-    (tmp_path / "tools" / "build").symlink_to(shutil.which("true"))
+def test_third_tier_runs_only_if_asked_for(run):
     run("--only=style,mutants --tier=3", 0, "2 passed, 0 failed")
     run("--only=style,mutants -k mutant", 0, "1 passed, 0 failed")
     run("--named=repeated", 0, "1 passed, 0 failed")
@@ -102,14 +118,56 @@ def test_parts_have_each_test_once(run):
     run(f"{words}1/2 --results=results", 0, f"{first} passed, 0 failed")
     run(f"{words}2/2 --results=results", 0, "12 passed, 0 failed")
     run(f"{words}3/2", 2, "", "given '3/2', expected K/N")
+    run("--nightly --part=other", 0, "1 passed, 0 failed")
+    run("--nightly --part=one", 1, "2 passed, 4 failed")
+    run("--part=third", 2, "", "given 'third', .* one of one, other")
+
+
+@pytest.mark.parametrize("case, count, last", [
+    ("none", 11, "10 passed, 0 failed"), ("checks", 2, "0 passed, 2 failed"), ("rel", 3, "2 passed, 1 failed"),
+    ("builds", 5, "2 passed, 2 failed"), ("compute", 11, "8 passed, 2 failed"),
+    ("compute -x", 6, "4 passed, 1 failed")])
+def test_steps_take_turns_and_a_failed_check_or_build_ends_the_run(run, tmp_path, case, count, last):
+    failing, _, flags = case.partition(" ")
+    (tmp_path / "tests" / "new_tests.py").write_text(STEPPED)
+    (tmp_path / failing).touch()
+    run(f"--only=unit {flags}", int(failing != "none"), last, *["^Not run: the later steps"] * (count < len(ORDER)))
+    assert (tmp_path / "order").read_text().split() == ORDER[:count]
+
+
+def test_only_failed_tests_run_again_on_demand_and_the_results_keep_their_failure(run, tmp_path):
+    (tmp_path / "tests" / "new_tests.py").write_text(STEPPED)
+    (tmp_path / "alone").touch()
+    run("--only=unit --step=checks --step=alone --results=results", 1, "2 passed, 2 failed")
+    (tmp_path / "alone").unlink()
+    run("--only=unit --lf", 0, "2 passed, 0 failed")
+    run("--only=unit --step=alone --results=results", 1, "2 passed, 2 failed")
+
+
+def test_step_that_dies_fails(run, tmp_path):
+    (tmp_path / "tests" / "new_tests.py").write_text("import os\ndef test_kills(): os.kill(os.getppid(), 9)\n")
+    run("--only=unit", 1, "0 passed, 1 failed", "the step compute stopped before its end")
+
+
+def test_overrun_by_an_orphan_is_named_and_fails_nothing(run, tmp_path):
+    (tmp_path / "tests" / "budget.txt").write_text(TABLE + "1 0 0 tests/new_tests.py::test_spins\n")
+    (tmp_path / "tests" / "new_tests.py").write_text("""import os, pytest
+@pytest.mark.stage("style")
+def test_spins(): os.popen("(ulimit -t 1; while :; do :; done) &").read()
+""")
+    run("-k spins", 0, "1 passed, 0 failed", r"overruns .*\n +0 +1  tests/new_tests.py::test_spins")
+
+
+def test_long_run_leaves_out_fresh_seeds(run, tmp_path):
+    (tmp_path / "tests" / "new_tests.py").write_text("import pytest\n@pytest.mark.stage('seeds')\ndef test_fresh(): 0")
+    run("--only= --nightly -k fresh", 1, "0 passed, 1 failed", "no test was selected")
+    run("--only=seeds", 0, "1 passed, 0 failed")
 
 
 def test_lists_of_markers_name_only_what_exists():
-    """Otherwise a renamed test would leave the first tier, or stop running alone, without a word."""
+    """Otherwise a renamed test would stop running alone without a word."""
     folder = pathlib.Path(local.ROOT, "tests", "cluster")
     lists = runpy.run_path(str(folder / "conftest.py"))
     known = {name for path in folder.rglob("*_tests.py")
              for name in (path.stem, *re.findall(r"^def (test_\w+)", path.read_text(), re.M))}
-    named = {*" ".join(lists["MARKED"].values()).split(), *lists["PROMISES"],
-             *(name + "_tests" for name in lists["SLOW_FILES"])}
-    assert not named - known
+    assert not set(" ".join(lists["MARKED"].values()).split()) - known

@@ -1,4 +1,7 @@
-"""A plugin for pytest that ends each run with the costs, the skips, the failures and the line "N passed, N failed"."""
+"""Collects the results, and ends each run with the costs, overruns, skips, failures and the line "N passed, N failed".
+
+steps.py imports this plugin before pytest does, hence: PYTEST_DONT_REWRITE
+"""
 
 import collections
 import dataclasses
@@ -8,7 +11,10 @@ import re
 
 import pytest
 
+import budget
+
 OUTCOMES = PASSED, XFAILED, SKIPPED, FAILED = "passed", "xfailed", "skipped", "failed"  # the worst one is last
+BUILT = "built"  # the outcome of the release build, which has a cost but is no test
 COSTLIEST = 20
 
 
@@ -20,6 +26,7 @@ class Result:
     reason: str = ""
     seconds: float = 0.0
     processor_s: float = 0.0
+    session: int = 0  # of its processes
 
 
 def pytest_addoption(parser):
@@ -29,7 +36,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    if not hasattr(config, "workerinput") and not config.option.collectonly and not config.option.help:
+    if not hasattr(config, "workerinput") and config.option.planned:
         config.pluginmanager.register(Summary(config.option))
 
 
@@ -38,7 +45,7 @@ def pytest_runtest_makereport(item):
     """Runs in the test's own process, so the processor time is the test's."""
     report = (yield).get_result()
     report.stage = item.get_closest_marker("stage").args[0]
-    report.processor_s = sum(os.times()[:4])
+    report.processor_s, report.session = sum(os.times()[:4]), os.getsid(0)
 
 
 def judge(report, expected_skips):
@@ -57,45 +64,46 @@ def judge(report, expected_skips):
 
 
 class Summary:
-    """Collects the reports of all workers."""
+    """As a plugin, it collects the reports of one step's workers. steps.py has another one for the whole run."""
 
     def __init__(self, option):
         self.option = option
         self.results = {}
-        if option.results and os.path.exists(option.results):
-            with open(option.results, encoding="utf-8") as file:
-                self.results = {name: Result(**fields) for name, fields in json.load(file).items()}
-        self.earlier = set(self.results)
 
+    def load(self, path):
+        """Adds the results in that file, if it exists. A test that has failed in any run stays failed."""
+        if os.path.exists(path):
+            with open(path, encoding="utf-8") as file:
+                for name, fields in json.load(file).items():
+                    if name not in self.results or fields["outcome"] == FAILED:
+                        self.results[name] = Result(**fields)
+
+    def save(self):
+        with open(self.option.results, "w", encoding="utf-8") as file:
+            json.dump({name: dataclasses.asdict(result) for name, result in self.results.items()}, file)
+
+    def fail(self, reason):
+        """Notes a failure that belongs to no test."""
+        self.results[f"run {len(self.results)}"] = Result("collection", FAILED, reason)
+
+    @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report):
-        name = re.sub(r"@\w+$", "", report.nodeid)  # xdist appends the group
-        result = self.results.setdefault(name, Result(getattr(report, "stage", "collection")))
+        report.nodeid = re.sub(r"@\w+$", "", report.nodeid)  # xdist appends the group, and --lf would not find that
+        result = self.results.setdefault(report.nodeid, Result(getattr(report, "stage", "collection")))
         outcome, reason = judge(report, self.option.expected_skips)
         if OUTCOMES.index(outcome) > OUTCOMES.index(result.outcome):
             result.outcome, result.reason = outcome, reason
         if report.when == "call":
-            result.seconds, result.processor_s = report.duration, report.processor_s
+            result.seconds = report.duration
+        if report.when == "teardown":
+            result.processor_s, result.session = report.processor_s, report.session
 
     def pytest_collectreport(self, report):
         if not report.passed:
             self.pytest_runtest_logreport(report)
 
-    def pytest_sessionfinish(self, session, exitstatus):
-        """A run that stopped early, or that found no test for a name, has failed."""
-        ran = set(self.results) - self.earlier
-        problems = [f"no test's name holds '{text}'" for text in self.option.named
-                    if not any(text in name.partition("::")[2] for name in ran)]
-        if not ran and not problems:
-            problems = ["no test was selected"]
-        if exitstatus in (pytest.ExitCode.INTERRUPTED, pytest.ExitCode.INTERNAL_ERROR):
-            problems = ["the run stopped before its end"]
-        if problems:
-            self.results[f"run {len(self.results)}"] = Result("collection", FAILED, "; ".join(problems))
-        if exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED) and self.having(FAILED):
-            session.exitstatus = pytest.ExitCode.TESTS_FAILED
-        if self.option.results:
-            with open(self.option.results, "w", encoding="utf-8") as file:
-                json.dump({name: dataclasses.asdict(result) for name, result in self.results.items()}, file)
+    def pytest_sessionfinish(self):
+        self.save()
 
     def having(self, outcome):
         return {name: result for name, result in sorted(self.results.items()) if result.outcome == outcome}
@@ -110,20 +118,35 @@ class Summary:
             own = [result for result in self.results.values() if result.stage == stage]
             counts = collections.Counter(result.outcome for result in own)
             print(f"{sum(result.seconds for result in own):8.0f} {sum(result.processor_s for result in own):9.0f}  "
-                  f"{stage}: " + ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES if counts[outcome]))
+                  f"{stage}: " + ", ".join(f"{count} {outcome}" for outcome, count in counts.most_common()))
 
-    def pytest_unconfigure(self):
-        """pytest has printed its own last line by now."""
+    def print_overruns(self):
+        """They fail no run, because a busy machine makes any test cost more."""
+        costs = {name: result.processor_s for name, result in self.results.items()}
+        if found := sorted(budget.overruns(costs, os.environ.get("MADKV_NIGHTLY") == "1"), reverse=True):
+            how = "scaled by the release build" if budget.BUILD in costs else "not scaled: the tree was built before"
+            print(f"\n{'allowed':>8} {'processor':>9}  overruns of tests/budget.txt ({how})")
+            for cost, allowance, name in found:
+                print(f"{allowance:8} {cost:9.0f}  {name}")
+
+    def conclude(self, why_ended_early):
+        if self.option.results:
+            self.load(self.option.results)
+            self.save()
         self.print_costs()
+        if self.option.repeat == 1:
+            self.print_overruns()
         print()
         for outcome in (XFAILED, SKIPPED, FAILED):
             for name, result in self.having(outcome).items():
                 print(f"{outcome.upper()} {name}: {result.reason}")
+        if why_ended_early:
+            print(f"Not run: the later steps, because {why_ended_early}.")
         if self.option.tier == "1":
-            print("Not run: the second tier, with the costlier cluster tests, upgrades, packages, chaos, sanitizers, "
+            print("Not run: the second tier, with most cluster tests, the pages, upgrades, chaos, sanitizers, "
                   "the viewer and linters. `tools/bootstrap test --tier 2` runs it.")
         if self.option.tier in ("1", "2"):
-            print("Not run: the third tier, with mutants, fresh seeds, models, clang, arm64 and all repetitions. "
+            print("Not run: the third tier, with mutants, older releases, models, clang, arm64 and full sizes. "
                   "`just test-nightly` runs it.")
         print(f"{len(self.having(SKIPPED))} skipped, {len(self.having(XFAILED))} expected to fail")
         print(f"{len(self.having(PASSED))} passed, {len(self.having(FAILED))} failed", flush=True)

@@ -90,7 +90,6 @@ def test_preferred_leader_is_known_to_all_servers_and_outlives_their_processes(p
         prefer(cluster, "s0.1").refused(EXIT_FAILED, "s0: a chain has no leader to prefer")
 
 
-@pytest.mark.slow
 def test_leader_is_preferred_once_all_replicas_are_of_this_version(place: Place) -> None:
     """Until then nothing changes for the others."""
     released = releases.programs(releases.FORMAT_4)

@@ -11,8 +11,6 @@ from machines import Machines
 from lab.checks import require
 from lab.processes import read, write
 
-pytestmark = pytest.mark.slow
-
 
 def carry_disk(machines, old, new):
     """The machine gets another address."""

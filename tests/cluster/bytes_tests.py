@@ -6,8 +6,6 @@ import base64
 import json
 import subprocess
 
-import pytest
-
 import releases
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, service_flags
 from nodes import upgrade
@@ -74,7 +72,6 @@ def test_shell_quotes_as_shells_do(place: Place) -> None:
         shell.ask("get 'open", "not closed")
 
 
-@pytest.mark.slow
 def test_any_bytes_wait_for_the_last_replica_of_the_released_version(place: Place) -> None:
     """Until then, and for up to a second longer (smr/api/quest.h), such a call fails and changes nothing. Then it
     works, and no state parts."""

@@ -2,8 +2,6 @@
 
 import json
 
-import pytest
-
 import releases
 from bytes_tests import once
 from harness import EXIT_FAILED, EXIT_USAGE, run, service_flags
@@ -62,7 +60,6 @@ def test_lines_and_the_shell_have_these_calls_too(place: Place) -> None:
             shell.ask("help", "sets k to new if its value is old")
 
 
-@pytest.mark.slow
 def test_looking_does_not_begin_the_use_of_versions(place: Place) -> None:
     """`get -w json` answers whatever the versions of the replicas. Pairs get versions once all are upgraded."""
     with place.cluster(managers=1, partitions=1, build=releases.programs()) as cluster:
@@ -105,7 +102,6 @@ def test_scans_show_as_much_as_is_asked_for(place: Place) -> None:
             shell.ask("scan --size 2", "SCAN takes two keys or none")
 
 
-@pytest.mark.slow
 def test_scans_of_the_released_version_are_the_same(place: Place) -> None:
     """Its servers know neither limits nor scans without values."""
     with place.cluster(managers=1, partitions=2, rf=1, build=releases.programs()) as cluster:

@@ -158,7 +158,6 @@ class Team:
             require(done == [right != "", "write" in right, right == "write"], f"{name} has '{right}', and did {done}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 13 if IS_NIGHTLY else 2))
 @in_own_network
 def test_cluster_admits_what_the_named_changes_imply(place: Place, seed: int) -> None:
@@ -177,7 +176,6 @@ def test_cluster_admits_what_the_named_changes_imply(place: Place, seed: int) ->
         team.check_calls()
 
 
-@pytest.mark.slow
 @in_own_network
 def test_upgraded_cluster_obeys_no_old_directory_and_neither_does_a_server_that_goes_back(place: Place) -> None:
     """The nodes cannot write their file `clients`, as under systemd."""
@@ -218,7 +216,6 @@ def test_upgraded_cluster_obeys_no_old_directory_and_neither_does_a_server_that_
                                  f"{stale}/{name}.key", "get", "k"]).refused(EXIT_FAILED, "does not list the key")
 
 
-@pytest.mark.slow
 @in_own_network
 def test_secret_goes_to_no_second_cluster_and_back_only_on_request(place: Place) -> None:
     with Machines(place, "ab") as machines:

@@ -250,7 +250,6 @@ def test_verify_finds_a_damaged_pair_that_no_client_reads(place):
         wait_until("verified after the repair", lambda: admin(cluster, "verify").status == 0)
 
 
-@pytest.mark.slow
 @pytest.mark.cases(
     "protocol",
     test_group_with_the_last_release_raises_no_alarm=local.MULTIPAXOS,

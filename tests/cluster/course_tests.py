@@ -19,7 +19,7 @@ from code_blocks import TEXTS
 from lab import cluster as local, network
 from lab.checks import at_once, require, wait_until
 from lab.load import MIX
-from lab.processes import execute, read
+from lab.processes import execute, read, write
 
 CALL_LIMIT_S = 60.0
 STOP_LIMIT_S = 10.0
@@ -322,6 +322,27 @@ def test_utils_build_takes_the_modes_of_the_course(place):
         os.symlink(shutil.which(tool), os.path.join(bare, tool))
     for mode in ([], ["rel"], ["dev"]):
         recipes.run("utils::build", *mode, PATH=bare).refused(EXIT_NO_TOOL, "meson is missing")
+
+
+def test_build_of_the_programs_leaves_out_only_tests_and_other_stores(place):
+    """In a copy of the tree, whose ninja prints the commands of a build and runs none."""
+    tree, ninja = place.path("tree"), shutil.which("ninja")
+    shutil.copytree(local.ROOT, tree, symlinks=True, ignore=shutil.ignore_patterns(".*", "backer.*"))
+    execute([f"{tree}/tools/build", "rel", "--target=build.ninja"]).succeeded()
+    os.chmod(write(place.path("ninja"), f"""#!/bin/sh
+case $3 in -*) exec {ninja} "$@" ;; esac
+exec {ninja} -n -v "$@" >{place.path("commands")}
+"""), 0o755)
+
+    def outputs(kind):
+        execute([f"{tree}/tools/build", kind], env={"PATH": f"{place.directory}:{os.environ['PATH']}"}).succeeded()
+        return set(re.findall(r" -o (\S+)", read(place.path("commands"))))
+    everything, programs = outputs("rel"), outputs("programs")
+    require({"server/madkv-server", "tests/sim/madkv-sim"} <= everything, f"a full build makes only {everything}")
+    expected = {path for path in everything if not path.startswith(("tests/", "tools/rivals/"))}
+    require(programs == expected, f"missing or needless: {sorted(programs ^ expected)}")
+    for recipe in ("up", "demo"):
+        require("tools/build programs" in recipes.run("--show", recipe).succeeded(), f"{recipe} builds more")
 
 
 def test_module_alone_lists_its_recipes(_place):

@@ -68,7 +68,7 @@ def walk(place, chosen, counts):
         with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
-            with volume(cluster, more=STEADY) if counts is None else contextlib.nullcontext():
+            with volume(cluster, records=STATE_RECORDS, more=STEADY) if counts is None else contextlib.nullcontext():
                 for place_name in chosen:
                     for leads in (False, True):
                         victim = followers(cluster, "s0")[0]

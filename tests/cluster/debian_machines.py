@@ -18,7 +18,7 @@ import tempfile
 import releases
 from harness import EXIT_OK, TOOL_TIMEOUT_S, Skip, in_own_network
 from machines import Machines
-from package_tests import PACKAGES_TIMEOUT_S, QUICK_PACKAGES, packages_locked
+from package_tests import PACKAGES_TIMEOUT_S, QUICK_PACKAGES, built_packages, packages_locked
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import children, execute, read, write
@@ -60,28 +60,22 @@ def control_groups():
     return mounted[1] + own[1] if mounted and own else ""
 
 
-def built_package():
-    """The path of the package `madkv` of this tree's version, or None."""
-    version = execute([os.path.join(local.ROOT, "tools", "version")]).succeeded().strip()
-    return next(iter(glob.glob(os.path.join(local.ROOT, ".build", "deb", f"madkv_{version}*.deb"))), None)
-
-
 def prepare():
-    """Builds the package and the image, or skips the test. It needs Debian's mirror, unless the image is there."""
+    """Builds the package and the image, or skips the test. It needs Debian's mirror, unless the image is there.
+    Returns the package's path."""
     if os.geteuid() != 0:
         raise Skip("machines of their own need root")
     if not os.access(control_groups(), os.W_OK) or "overlay" not in read("/proc/filesystems"):
         raise Skip("systemd needs a control group of version 2 that may be written, and its machines need overlayfs")
-    if missing := [name for name in ("debootstrap", "dpkg-buildpackage", "dh_python3") if not shutil.which(name)]:
-        raise Skip(f"{', '.join(missing)} is not installed")
+    if not shutil.which("debootstrap"):
+        raise Skip("debootstrap is not installed")
     if "VERSION_CODENAME=bookworm" not in read("/etc/os-release"):
         raise Skip("the machines run Debian 12, so the package must be built on Debian 12")
-    if os.path.basename(built_package() or "").count("+") != 1:   # none, or of an edited tree, which may have changed
-        execute([os.path.join(local.ROOT, "tools", "package", "deb")], timeout=PACKAGES_TIMEOUT_S).succeeded()
-    depends = execute(["dpkg-deb", "-f", built_package(), "Depends"]).succeeded()
+    package = next(path for path in built_packages() if os.path.basename(path).startswith("madkv_"))
+    depends = execute(["dpkg-deb", "-f", package, "Depends"]).succeeded()
     wanted, listed = ",".join(SYSTEM + re.findall(r"(?:^|, )([\w.+-]+)", depends)), IMAGE + ".packages"
     if os.path.exists(listed) and read(listed) == wanted:
-        return
+        return package
     write(listed, "")
     shutil.rmtree(IMAGE, ignore_errors=True)
     done = execute(["unshare", "--mount", "debootstrap", "--variant=minbase", f"--include={wanted}", "bookworm", IMAGE],
@@ -90,6 +84,7 @@ def prepare():
         raise Skip("Debian's mirror cannot be reached")
     done.succeeded()
     write(listed, wanted)
+    return package
 
 
 def on_debian(function):
@@ -97,8 +92,7 @@ def on_debian(function):
     @functools.wraps(function)
     def prepared(place):
         with packages_locked():
-            prepare()
-            shutil.copy(built_package(), place.path(PACKAGE))
+            shutil.copy(prepare(), place.path(PACKAGE))
         in_own_network(function)(place)
     return prepared
 

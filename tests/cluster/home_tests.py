@@ -6,8 +6,6 @@ import shutil
 import signal
 from collections.abc import Callable, Iterator
 
-import pytest
-
 from backup_tests import admin
 from harness import EXIT_FAILED, EXIT_UNHEALTHY, nobody, run
 from nodes import come_back
@@ -16,8 +14,6 @@ from topology_tests import MANAGERS, wait_stored
 from lab import cluster as local
 from lab.checks import Place, end, figure, kill, require, wait_until
 from lab.processes import read, running
-
-pytestmark = pytest.mark.slow
 
 
 @contextlib.contextmanager
@@ -89,7 +85,6 @@ def test_server_is_replaced_although_another_cluster_has_its_address(place: Plac
             cluster.wait_healthy()
 
 
-@pytest.mark.nightly
 def test_managers_are_found_again_by_all_that_missed_their_replacement(place: Place) -> None:
     """A server was down meanwhile, and another server and a monitor were stopped."""
     with place.cluster(3, 1, 3) as cluster, watched(place.path("said"), cluster) as (monitor, wait_line):

@@ -3,8 +3,6 @@
 import contextlib
 import shutil
 
-import pytest
-
 from harness import EXIT_FAILED, EXIT_USAGE, changed, run, service
 from keys_tests import keyed_cluster, make_keys
 from madkv_redis.resp import Said, Speaker, madkv_redis
@@ -86,7 +84,6 @@ def test_proxy_neither_reads_nor_counts_the_keys_of_another_cluster(place):
         require(isinstance(count, Said), f"DBSIZE got {count!r}")
 
 
-@pytest.mark.slow
 def test_client_goes_on_while_other_credentials_guard_its_former_and_present_addresses(place):
     foreign = ["--keys", make_keys(place, "foreign")]
     with keyed_cluster(place, make_keys(place), managers=1, strangers=True, protocol=local.RAFT) as cluster, \
@@ -164,7 +161,6 @@ def test_threads_locks_watches_and_children_of_a_connected_client_need_no_manage
         cluster.resume("m.0")
 
 
-@pytest.mark.slow
 def test_idle_shell_and_pipe_outlive_all_machines(place):
     with place.cluster(3, 1, 3) as cluster:
         pipe, shell = cluster.client(), Shell(cluster, place.path("state"))

@@ -11,8 +11,6 @@ import re
 import shutil
 import unittest.mock
 
-import pytest
-
 import releases
 from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, in_own_network, require_ends_well,
                      run)
@@ -323,7 +321,6 @@ def load_goes_on(place, cluster, name):
         load.wait_each(20)
 
 
-@pytest.mark.slow
 def test_running_cluster_gets_rotates_and_loses_keys(place):
     """The three procedures of tools/docs/credentials.md, under load."""
     directory = make_keys(place)

@@ -36,7 +36,6 @@ def wait_for_watches(watches, loop):
     wait_until("seen by each watcher", lambda: all(seen and seen[-1] >= count for seen in watches), links.LIMIT_S)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
 @in_own_network
 def test_each_link_is_cut_under_transactions_a_lock_and_a_watch(place, protocol):
@@ -63,7 +62,6 @@ def test_each_link_is_cut_under_transactions_a_lock_and_a_watch(place, protocol)
             assert seen == list(range(seen[0], seen[-1] + 1))
 
 
-@pytest.mark.slow
 @in_own_network
 def test_status_names_the_link_and_orders_go_round_it(place):
     with links.Machines(local.Topology(3, 2, 3)) as net, \

@@ -35,7 +35,6 @@ def kill(machines, letter, name):
     machines.shell(letter, f"kill -KILL {pid}")
 
 
-@pytest.mark.slow
 @in_own_network
 def test_managers_of_chains_go_from_one_to_three_to_five_and_back(place):
     """Chains need the managers for each lease. Their servers were started with the address of the first one alone."""
@@ -60,7 +59,6 @@ def test_managers_of_chains_go_from_one_to_three_to_five_and_back(place):
         require(call(machines, "e", "get", "fruit").succeeded() == "apple\n", "the pair is lost")
 
 
-@pytest.mark.slow
 @in_own_network
 def test_apply_rebuilds_the_managers_and_replaces_a_machine_that_died_with_them(place):
     """After a resize, with credentials, under systemd's units. Afterwards the cluster takes orders again."""
@@ -95,7 +93,6 @@ def manager_command(line, directory):
     return [local.program_path("madkv-manager"), *shlex.split(line.replace("COPIED-DIRECTORY", directory))[1:]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["raft", "chain"])
 def test_rebuild_by_hand_and_neither_old_directory_serves_again(place, protocol):
     """The only manager is lost. Its directory returns, and later so does the one that `rebuild` made."""
@@ -142,7 +139,6 @@ def test_order_is_refused_while_a_manager_is_down_or_old(place):
         require(order("3").succeeded() == "The cluster has 3 managers.\n", "the order was taken")
 
 
-@pytest.mark.slow
 def test_released_servers_and_clients_go_on_while_the_managers_grow(place):
     """The managers are upgraded first; until then the order is refused."""
     old = releases.programs(releases.FORMAT_8)

@@ -1,7 +1,5 @@
 """Watches and mirrors of the module for Python, and through it those of the library."""
 
-import pytest
-
 from harness import nobody, service
 from library_tests import python
 from lab import cluster as local
@@ -112,7 +110,6 @@ def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
     require(said == "[True, True, True, True, False] True\n", said)
 
 
-@pytest.mark.slow
 def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
     """Some of them keep its keys at all times; it waits only for those from before its question.
 

@@ -3,8 +3,6 @@
 import os
 import subprocess
 
-import pytest
-
 from address_tests import WAIT_S, Names
 from checkpoint_tests import SMALL, volume, wait_cut
 from harness import in_own_network
@@ -12,8 +10,6 @@ from home_tests import watched
 from nodes import SERVERS, restart, wipe
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require, wait_until
-
-pytestmark = pytest.mark.slow
 
 OLD, NEW = "127.0.0.11", "127.0.0.12"
 

@@ -31,7 +31,6 @@ def test_status_and_metrics_have_the_age_of_the_last_complete_backup(place: Plac
             run("madkv-admin", ["lease", *words, *managers]).refused(EXIT_USAGE, named)
 
 
-@pytest.mark.slow
 @in_own_network
 def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> None:
     with Machines(place, "ab") as machines:
@@ -62,7 +61,6 @@ def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> Non
         require("another file" not in machines.run("apply", "--dry_run"), "it warns of its own earlier file")
 
 
-@pytest.mark.slow
 @in_own_network
 def test_each_changing_command_needs_the_lease_while_the_managers_can_give_it(place: Place) -> None:
     with Machines(place, "a") as machines:
@@ -86,7 +84,6 @@ def test_each_changing_command_needs_the_lease_while_the_managers_can_give_it(pl
             machines.run(command)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("managers", ["a", "abd"])
 @in_own_network
 def test_advised_rebuild_works_after_nodes_have_started_on_empty_disks(place: Place, managers: str) -> None:

@@ -11,8 +11,6 @@ import signal
 import subprocess
 import sys
 
-import pytest
-
 from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, IS_NIGHTLY, Skip, tool_module
 from madkv_redis.resp import Speaker
 from lab import cluster as local
@@ -377,8 +375,6 @@ def programs_in(place, root):
     return programs
 
 
-@pytest.mark.slow
-@pytest.mark.early
 @contextlib.contextmanager
 def packages_locked():
     """Each build of the packages empties .build/deb, so the tests take turns there."""
@@ -387,16 +383,26 @@ def packages_locked():
         yield
 
 
+def built_packages():
+    """Returns the paths of this tree's packages, and builds them unless they are there. The caller has locked them."""
+    if missing := [name for name in ("dpkg-buildpackage", "dh_python3") if shutil.which(name) is None]:
+        raise Skip(f"{', '.join(missing)} is not installed: no packages are built")
+    version = Installed.run(os.path.join(local.ROOT, "tools", "version")).strip()
+    # The packages of an edited tree have a longer version, so this finds none.
+    if found := glob.glob(os.path.join(local.ROOT, ".build", "deb", f"*_{version}_*.deb")):
+        return sorted(found)
+    said = Installed.run(os.path.join(local.ROOT, "tools", "package", "deb"), timeout_s=PACKAGES_TIMEOUT_S,
+                         **({} if IS_NIGHTLY else QUICK_PACKAGES))
+    return [line for line in said.splitlines() if line.endswith(".deb")]
+
+
 @packages_locked()
 def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     """lintian finds no error; they work where there is nothing but what they say they need. Programs say the version of
     their package, which is that of the tree."""
-    missing = [name for name in ("dpkg-buildpackage", "dh_python3", "lintian") if shutil.which(name) is None]
-    if missing:
-        raise Skip(f"{', '.join(missing)} is not installed: no packages are built")
-    packages = Installed.run(os.path.join(local.ROOT, "tools", "package", "deb"), timeout_s=PACKAGES_TIMEOUT_S,
-                             **({} if IS_NIGHTLY else QUICK_PACKAGES))
-    packages = [line for line in packages.splitlines() if line.endswith(".deb")]
+    if shutil.which("lintian") is None:
+        raise Skip("lintian is not installed")
+    packages = built_packages()
     names = {os.path.basename(path).split("_")[0] for path in packages}
     require({"madkv", "libmadkv0", "libmadkv-dev", "python3-madkv"} <= names, f"built were {sorted(names)}")
     version = Installed.run("dpkg-deb", "-f", packages[0], "Version").strip()

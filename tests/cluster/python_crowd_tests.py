@@ -69,7 +69,6 @@ def test_dead_partition_delays_no_task_that_needs_another(place):
         come_back(cluster, "s1.0")
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_greenlets_run_while_others_wait(_place):
     """Also beside a holder that makes call after call. The only other thread is the library's, which renews."""

@@ -406,7 +406,7 @@ def test_locks_and_transactions_hold_while_leaders_die_and_holders_are_stopped(p
     judge_workers(paths, stored)
 
 
-@pytest.mark.slow
+@pytest.mark.alone   # it compiles the library
 def test_wheel_installs_from_a_git_url_and_runs_outside_the_tree(place):
     """In a virtual environment, with Debian's build backend and no index. It runs the front page's example."""
     if not glob.glob(WHEELS + "/wheel-*.whl") or shutil.which("git") is None:

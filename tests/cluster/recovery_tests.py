@@ -44,7 +44,6 @@ def test_failover_measures_how_long_clients_wait(place):
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
 
 
-@pytest.mark.nightly
 @pytest.mark.alone
 @pytest.mark.skipif(IS_SANITIZED, reason="a sanitizer takes memory of its own")
 @pytest.mark.parametrize("scene", ["swaps", "replay", "pairs", "together"])

@@ -85,8 +85,8 @@ def machine_of(name: str) -> str:
 
 @pytest.mark.parametrize("turn_of", [
     pytest.param(machine_of, id="machine_by_machine"),
-    pytest.param(lambda name: (name[0] != "m", name), id="managers_first", marks=pytest.mark.nightly),
-    pytest.param(lambda name: (name[0] == "m", name), id="servers_first", marks=pytest.mark.nightly)])
+    pytest.param(lambda name: (name[0] != "m", name), id="managers_first"),
+    pytest.param(lambda name: (name[0] == "m", name), id="servers_first")])
 def test_one_program_lives_through_two_replacements_of_all_machines(place: Place, turn_of) -> None:
     """Nodes with the same turn die together. The second time, each node gets the first addresses of another one."""
     with place.cluster(3, 2, 3, strangers=True) as cluster, resident(cluster.manager_addrs, place.directory) as program:

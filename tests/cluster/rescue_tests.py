@@ -4,8 +4,6 @@ import json
 import os
 import shutil
 
-import pytest
-
 import releases
 from backup_tests import admin, dump, restored
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
@@ -98,7 +96,6 @@ def test_restore_keeps_tagged_keys_together_or_is_refused(place: Place) -> None:
         require(spread(cluster, place.path("grown")) == [0, len(TAGGED)], "the keys have parted")
 
 
-@pytest.mark.slow
 def test_backup_and_dump_of_the_last_release_open_whole(place: Place) -> None:
     """That backup does not record tags, so the restore warns where tagged keys part."""
     old = releases.programs(releases.FORMAT_6)

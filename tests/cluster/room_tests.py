@@ -135,7 +135,6 @@ def draw_step(user, has_disks):
     return rng.choice(steps + [("let_another_program_fill",)] * has_disks)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds())
 def test_full_cluster_has_a_way_out(place, seed):
     """In one run of three the largest size of a file binds, as the state's map does on a large disk."""
@@ -156,9 +155,7 @@ def test_full_cluster_has_a_way_out(place, seed):
         user.prove_a_way_out(place.path("backup"))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("protocol", ["raft", *(pytest.param(name, marks=pytest.mark.nightly)
-                                                for name in ("multipaxos", "quepaxa"))])
+@pytest.mark.parametrize("protocol", ["raft", "multipaxos", "quepaxa"])
 def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
     """Only the leader's disk knows that the write is chosen. A snapshot would fit on neither follower's disk."""
     with place.cluster(1, 1, 3, protocol=protocol, server_args=SMALL) as cluster, \
@@ -182,7 +179,6 @@ def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
         user.require_pairs()
 
 
-@pytest.mark.slow
 def test_gaps_take_the_values_that_fit_them(place):
     """After deletes a full disk takes values like the deleted ones again, and refuses larger ones. `status` warns."""
     with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):
@@ -202,7 +198,6 @@ def test_gaps_take_the_values_that_fit_them(place):
         require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
 
 
-@pytest.mark.slow
 def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place):
     """The disk calls much space free. Deletes go on, and all is well again once the quota is raised."""
     disks = bad_disks(place)

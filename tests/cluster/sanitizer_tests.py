@@ -17,20 +17,18 @@ import quiet_tests
 import sockets_tests
 from harness import need_build
 
-WITHOUT_A_FAULT = load_tests.test_history_is_linearizable_at_rf_3  # the same load as the next two
 BOUNDS_A_TIME = quiet_tests.test_sigterm_ends_every_program_under_load
-TSAN = [WITHOUT_A_FAULT, failover_tests.test_leader_killed_under_load_is_replaced_and_catches_up,
+TSAN = [load_tests.test_history_is_linearizable_at_rf_3,
+        failover_tests.test_leader_killed_under_load_is_replaced_and_catches_up,
         chain_tests.test_chain_whose_head_is_killed_goes_on, lock_tests.test_command_gets_each_signal_once]
 ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered_write,
         hostile_tests.test_malformed_messages_on_every_port_are_counted,
         BOUNDS_A_TIME, sockets_tests.test_builtin_sockets_withstand_bad_input]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind, test", [
     pytest.param(kind, test, marks=[pytest.mark.stage(f"cluster-{kind}"),
-                                    *([pytest.mark.alone] if kind == "tsan" or test is BOUNDS_A_TIME else []),
-                                    *([pytest.mark.nightly] if test is WITHOUT_A_FAULT else [])])
+                                    *([pytest.mark.alone] if kind == "tsan" or test is BOUNDS_A_TIME else [])])
     for kind, tests in (("asan", ASAN), ("tsan", TSAN)) for test in tests])
 def test_sanitized(place, kind, test):
     need_build(kind)

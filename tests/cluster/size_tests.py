@@ -69,8 +69,7 @@ DRAWN = """
 """
 
 
-@pytest.mark.parametrize("protocol", ["multipaxos", *(pytest.param(name, marks=pytest.mark.nightly)
-                                                      for name in ("raft", "chain"))])
+@pytest.mark.parametrize("protocol", ["multipaxos", "raft", "chain"])
 def test_transactions_at_the_limits_get_their_answers_also_while_slots_move(place, protocol):
     with place.cluster(1, 2, 3, protocol=protocol) as cluster, concurrent.futures.ThreadPoolExecutor() as threads:
         before = python(DRAWN, cluster.manager_addrs, "before")[0]

@@ -13,7 +13,6 @@ from lab.disks import Disks
 from lab.load import judged_load
 from lab.slowness import throttled
 
-pytestmark = pytest.mark.slow
 CALLS = 300
 PAUSE_S, WORK_S = 0.2, 0.05
 

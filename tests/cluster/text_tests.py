@@ -89,7 +89,6 @@ def test_runbook_has_an_entry_for_each_problem_and_each_alert_links_to_one(_plac
         require("\n**The data** " in text and "```sh " in text, f"{heading} names no risk, or no command")
 
 
-@pytest.mark.slow
 def test_reference_is_complete_and_its_tables_are_current(place):
     execute(tool("docs/reference", "--check", place.path("html")), timeout=TOOL_TIMEOUT_S).succeeded()
     metrics = set(re.findall(r'"(madkv_\w+)"', read(os.path.join(local.ROOT, "tools/monitor/view/render_metrics.c"))))

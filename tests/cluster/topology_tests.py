@@ -4,8 +4,6 @@ import os
 import pathlib
 import shutil
 
-import pytest
-
 import releases
 from harness import EXIT_OK, EXIT_STORAGE, EXIT_TOPOLOGY, EXIT_USAGE, changed, in_own_network, nobody, run
 from keys_tests import as_client, call, make_keys
@@ -183,7 +181,6 @@ def test_damaged_flags_are_refused_and_a_damaged_topology_is_fetched_again(place
         come_back(cluster, "s0.0")
 
 
-@pytest.mark.slow
 def test_released_nodes_store_their_topology_after_one_start_with_their_flags(place: Place) -> None:
     """Meanwhile both versions work together, and so do their clients."""
     released, this = releases.programs(releases.FORMAT_6), os.environ["MADKV_BUILD"]

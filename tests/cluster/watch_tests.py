@@ -7,8 +7,6 @@ import signal
 import subprocess
 import threading
 
-import pytest
-
 import releases
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags
 from shell_tests import Shell
@@ -192,7 +190,6 @@ def test_watcher_that_was_away_too_long_is_told_and_gets_a_new_list(place):
         watcher.expect("RESET", "CURRENT")
 
 
-@pytest.mark.slow
 def test_watch_says_that_a_released_server_cannot_do_it(place):
     """It does not poll behind its user's back."""
     with place.cluster(1, 1, 1, build=releases.programs(releases.FORMAT_4)) as cluster:

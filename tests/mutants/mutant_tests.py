@@ -1,4 +1,7 @@
-"""One test for each mutant. tests/mutants/run does the work, and passes its flags in MADKV_MUTANTS."""
+"""One test for each mutant. tests/mutants/run does the work, and passes its flags in MADKV_MUTANTS.
+
+Without that variable the simulator begins at seed 1, so that the long run gives the same verdict each time.
+"""
 
 import os
 import shlex
@@ -8,7 +11,7 @@ import pytest
 from harness import module_of
 
 workshop = module_of("tests/mutants/run")
-GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", "")))
+GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", "--seed 1")))
 KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)})
 
 pytestmark = pytest.mark.stage("mutants")
@@ -25,6 +28,12 @@ def test_killer_passes_without_a_mutant(killer):
     assert workshop.sound(killer) is None
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant[0])
+def name_of(mutant):
+    """Begins with its first killer, by which tests/budget.txt divides the mutants into parts."""
+    killer = workshop.killers_of(mutant)[0]
+    return f"{'simulator' if killer in workshop.PROFILES else killer}: {mutant[0]}"
+
+
+@pytest.mark.parametrize("mutant", MUTANTS, ids=name_of)
 def test_mutant_is_noticed(mutant):
     print(workshop.judge(mutant, GIVEN))

@@ -13,14 +13,20 @@ sim_exe = executable('madkv-sim', files(
 ), include_directories: root_inc,
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, monitor_dep, madkv_check_dep])
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.
-sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1200'] : ['--seeds', '60', '--quiet']
+sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1200'] : ['--seeds', '20', '--quiet']
 test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim', priority: 2) # the longest tests begin first
 if is_plain_release
+  # CI runs only these of the 1,200. meson would have malloc fill each block, which takes a sixth of the time.
+  foreach first : range(1, 300, 50)
+    test('seeds-@0@-to-@1@'.format(first, first + 49), sim_exe, env: {'MALLOC_PERTURB_': '0'}, timeout: 300, suite: 'sim',
+         args: ['--seed', first.to_string(), '--seeds', '50', '--quiet'])
+  endforeach
   test('simulator-commands', files('commands_test.py'), env: {'MADKV_SIM_BUILD': meson.project_build_root()},
        depends: sim_exe, timeout: 300, suite: 'sim')
 endif
 if get_option('b_sanitize') != 'none'
-  test('simulator-quepaxa', sim_exe, args: ['--protocol', 'quepaxa', '--seeds', '20', '--quiet'], timeout: 900, suite: 'sim')
-  test('simulator-nightly', sim_exe, args: ['--seed', '61', '--seeds', '340', '--quiet'], timeout: 900, suite: 'nightly',
+  test('simulator-quepaxa', sim_exe, args: ['--protocol', 'quepaxa', '--seeds', '20', '--quiet'], timeout: 900,
+       suite: 'nightly')
+  test('simulator-nightly', sim_exe, args: ['--seed', '21', '--seeds', '380', '--quiet'], timeout: 900, suite: 'nightly',
        priority: 2)
 endif

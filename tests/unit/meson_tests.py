@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from build_tests import need_fuzzers
 from harness import IS_NIGHTLY, need_build
 from lab import cluster as local
 from lab.processes import read
@@ -14,22 +15,20 @@ from lab.processes import read
 AT_A_TIME = os.cpu_count() + 1  # programs with threads and disks mostly wait
 TOLD = 6000  # characters of each stream of a program that failed
 OTHER_BUILDS = {  # the arguments of `meson test`
-    "asan": ["--no-suite=lives", *([] if IS_NIGHTLY else ["--no-suite=models"])],
-    "tsan": ["--suite=threads"],
+    "asan": ["--no-suite=lives", *([] if IS_NIGHTLY else ["--no-suite=models", "--no-suite=disk"])],
+    "tsan": ["--suite=threads", *([] if IS_NIGHTLY else ["--no-suite=disk", "--no-suite=admin"])],
     "clang": ["--no-suite=sim", "--no-suite=threads", "--no-suite=lives", "--no-suite=fuzz"],
     # Tests without LMDB, which maps its file into more addresses than the emulator has.
     "arm64": ["unit-wire", "unit-smr", "unit-manager", "check", "fuzz-replay", "fuzz-lines-replay"],
 }
 NO_NIGHTLY_SUITE = "--no-suite=none" if IS_NIGHTLY else "--no-suite=nightly"
-FUZZERS = [f"tests/fuzz/fuzz-{name}" for name in ("decoders", "replay", "lines", "handshake")]
-MARKS = {"madkv:slow": pytest.mark.lengthy, "madkv:lives": pytest.mark.lengthy,
-         "madkv:models": pytest.mark.stage("models")}  # by meson's suite
+MARKS = {"madkv:models": pytest.mark.stage("models")}  # by meson's suite
 
 
 def release_tests():
     """The longest come first."""
     path = os.path.join(local.build_directory("rel"), "meson-info", "intro-tests.json")
-    if not os.path.exists(path):  # tests/run builds first, unless it only lists tests or checks the style
+    if not os.path.exists(path):  # tests/run configures first, unless it only lists tests or checks the style
         return ["not built yet"]
     return [pytest.param(test["name"], marks=[MARKS[suite] for suite in test["suite"] if suite in MARKS])
             for test in sorted(json.loads(read(path)), key=lambda test: -test["priority"])]
@@ -37,6 +36,8 @@ def release_tests():
 
 def meson_test(directory, *arguments):
     """Is skipped if a test in one of the programs was, and all others passed."""
+    if not IS_NIGHTLY:
+        os.environ["MADKV_SAMPLE"] = "1"  # tests/unit/support/sample.h
     log = f"pytest-{os.getpid()}"
     done = subprocess.run(["meson", "test", "-C", directory, "--no-rebuild", f"--logbase={log}",
                            "--timeout-multiplier=10", f"--num-processes={AT_A_TIME}", *arguments], check=False)
@@ -58,13 +59,9 @@ def test_release_build(name):
     meson_test(local.build_directory("rel"), name)
 
 
-@pytest.mark.early
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", [pytest.param(kind, marks=pytest.mark.stage(kind)) for kind in OTHER_BUILDS])
 def test_other_build(kind):
     need_build(kind)
-    if not IS_NIGHTLY:
-        os.environ["MADKV_SAMPLE"] = "1"  # tests/unit/support/sample.h
     if kind == "asan":
         os.environ["CK_FORK"] = "no"  # where a suite does without: each process looks for leaks, 0.1 s
     if kind == "arm64":  # an emulator forks slowly, and takes ten times as long for the rest
@@ -72,12 +69,7 @@ def test_other_build(kind):
     meson_test(local.build_directory(kind), NO_NIGHTLY_SUITE, *OTHER_BUILDS[kind])
 
 
-@pytest.mark.early
-@pytest.mark.slow
 @pytest.mark.stage("fuzz")
 def test_fuzzers():
-    need_build("clang", ["build.ninja"])
-    if FUZZERS[0] not in read(os.path.join(local.build_directory("clang"), "meson-info", "intro-targets.json")):
-        pytest.skip("this clang has no libFuzzer: run tools/deps test")
-    need_build("clang", FUZZERS)
+    need_fuzzers()
     meson_test(local.build_directory("clang"), NO_NIGHTLY_SUITE, "--suite=fuzz")

@@ -4,8 +4,6 @@ import os
 import re
 import shlex
 
-import pytest
-
 from containers.kubernetes_tests import timed_writes
 from containers.runtime import FILES, HASTE, Container, Runtime, Spec, call, commands_below
 from madkv_redis.resp import Speaker
@@ -13,7 +11,6 @@ from lab.checks import hold, require, wait_until
 from lab.processes import read
 from lab.resident import resident
 
-pytestmark = pytest.mark.slow
 USER = "4321"
 
 

@@ -18,7 +18,6 @@ from lab.guests import python_module
 from lab.processes import execute, read
 from lab.resident import resident
 
-pytestmark = pytest.mark.slow
 IN_POD = "kubectl exec madkv-m-0 -- "
 
 
@@ -76,7 +75,6 @@ def test_rolling_update_of_pods_fails_no_call(place, protocol):
     upgrade(place, protocol)
 
 
-@pytest.mark.nightly
 @pytest.mark.cases("protocol", raft=local.RAFT, quepaxa=local.QUEPAXA)
 def test_rolling_update_of_pods_fails_no_call_with_other_protocols(place, protocol):
     upgrade(place, protocol)

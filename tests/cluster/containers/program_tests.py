@@ -4,8 +4,6 @@ import os
 import shutil
 import signal
 
-import pytest
-
 from containers.runtime import Container, Runtime, Spec, get
 from harness import Skip, nobody, run
 from madkv_redis.resp import Speaker
@@ -14,7 +12,6 @@ from lab.checks import at_once, kill, require, wait_until
 from lab.disks import Disks
 from lab.processes import children, program_of
 
-pytestmark = pytest.mark.slow
 ENV = {"MADKV_MANAGER_ADDRS": "m-0.test.:3666"}
 ALONE = "madkv-server --manager_addrs none --backer_path none --api_listen 127.0.0.1:3777"
 

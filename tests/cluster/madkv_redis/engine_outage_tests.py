@@ -82,7 +82,6 @@ def require_no_job_lost(place, command):
             wait_until("done with all jobs", lambda: set(done(JOBS)) == set(range(JOBS)))
 
 
-@pytest.mark.nightly
 def test_engine_loses_no_job_of_sidekiq_in_an_outage(place):
     """Debian's."""
     if shutil.which("sidekiq") is None:
@@ -90,13 +89,11 @@ def test_engine_loses_no_job_of_sidekiq_in_an_outage(place):
     require_no_job_lost(place, ["ruby", os.path.join(HERE, "engine_queues.rb"), "slow"])
 
 
-@pytest.mark.nightly
 def test_engine_loses_no_job_of_celery_in_an_outage(place):
     """Debian's."""
     require_no_job_lost(place, python_program("celery"))
 
 
-@pytest.mark.nightly
 @pytest.mark.npm("bullmq")
 def test_engine_loses_no_job_of_bullmq_in_an_outage(place):
     """It may run a job twice, since the job's lock can expire."""

@@ -49,8 +49,8 @@ actors_test_exe = executable(
 )
 # They take longest, so two halves run at a time. Some tests end their process, so each gets its own.
 foreach half, filter : {'wire': 'CK_EXCLUDE_TAGS', 'disk': 'CK_INCLUDE_TAGS'}
-  test('actors-' + half, actors_test_exe, env: [filter + '=disk', 'CK_FORK=yes'], timeout: 300, suite: 'threads',
-       priority: 1)
+  test('actors-' + half, actors_test_exe, env: [filter + '=disk', 'CK_FORK=yes'], timeout: 300,
+       suite: ['threads', half], priority: 1)
 endforeach
 
 # The log's directory through thousands of deaths.

@@ -37,14 +37,13 @@ enum {
 };
 
 /* AT_ONCE: worlds that run at a time. Under a sanitizer more of them would starve madkv-admin for
- * longer than its timeouts. MAY_SAMPLE: each step leads madkv-admin along another path, on which it
- * may leak, but the threads of the nodes do much the same in all of them. */
+ * longer than its timeouts. */
 #if defined(__SANITIZE_THREAD__)
-enum { AT_ONCE = 5, MAY_SAMPLE = true };
+enum { AT_ONCE = 5 };
 #elif defined(__SANITIZE_ADDRESS__)
-enum { AT_ONCE = 8, MAY_SAMPLE = false };
+enum { AT_ONCE = 8 };
 #else
-enum { AT_ONCE = 16, MAY_SAMPLE = false };
+enum { AT_ONCE = 16 };
 #endif
 
 static char directory[64]; /* of the test, with a backup in `backup` */
@@ -326,7 +325,7 @@ TEST_EACH(test_command_survives_trouble_at_each_step, COMMANDS)
     ck_assert_msg(outcomes[0].problem[0] == '\0', "%s: %s", command->words, outcomes[0].problem);
     ck_assert_uint_gt(steps, 0);
     ck_assert_uint_le(steps, STEPS_MAX);
-    for (unsigned i = steps; i < WEATHER_KINDS * steps; i += MAY_SAMPLE ? sample_step() : 1) {
+    for (unsigned i = steps; i < WEATHER_KINDS * steps; i += sample_step()) {
         begin(command, (enum weather_kind)(i / steps), i % steps, &outcomes[i]);
         if (++open == AT_ONCE) {
             wait(NULL);

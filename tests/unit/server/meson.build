@@ -13,7 +13,7 @@ endif
 deal_model = executable('deal-model', 'deal_model.c', dependencies: [server_dep])
 if is_plain_release
   # meson would have malloc fill each block. This search takes millions of blocks of 64 KB, and uses a few bytes of each.
-  test('deal-model', deal_model, timeout: 120, suite: 'slow', env: {'MALLOC_PERTURB_': '0'})
+  test('deal-model', deal_model, timeout: 120, env: {'MALLOC_PERTURB_': '0'})
 endif
 
 # Likewise of one move of hash slots, on a model.

@@ -1,5 +1,5 @@
-/* Tests that repeat one check on very many inputs. The release build runs all repetitions. In the
- * slower builds tests/run asks for a sample, unless it was given --nightly. */
+/* Tests that repeat one check on very many inputs. tests/run asks for a sample, unless it was given
+ * --nightly. `just unit` and the mutants run all repetitions. */
 #ifndef MADKV_TESTS_SUPPORT_SAMPLE_H
 #define MADKV_TESTS_SUPPORT_SAMPLE_H
 
