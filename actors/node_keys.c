@@ -103,6 +103,28 @@ struct wire_access_store node_keys_store(const struct node_keys *self)
     return (struct wire_access_store){self->own == NULL ? NULL : put_access, self->key_list};
 }
 
+static bool judge_client(const void *node_keys, struct wire_client *client)
+{
+    const struct node_keys *self = node_keys;
+    const struct span id = wire_client_key_id(client);
+    struct wire_listed listed = {.right = WIRE_RIGHT_NODE};
+    bool is_own = false;
+    if (id.size == 0) /* of a key, a follower of version 0.4.0 tells only the right */
+        return client->right != WIRE_RIGHT_KEYLESS || self->own->is_optional;
+    for (size_t i = 0; i < self->own->count; i++)
+        is_own |= memcmp(self->own->ways[i].own.public.bytes, id.data, id.size) == 0;
+    if (!is_own && !key_list_find_by_id(self->key_list, id, &listed))
+        return false;
+    client->right = (uint8_t)listed.right;
+    memcpy(client->prefix, listed.prefix, sizeof client->prefix);
+    return true;
+}
+
+struct wire_admission node_keys_admission(const struct node_keys *self)
+{
+    return (struct wire_admission){self->own == NULL ? NULL : judge_client, self};
+}
+
 void node_keys_start(struct node_keys *self, void *context)
 {
     if (self->own == NULL)

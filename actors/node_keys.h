@@ -42,6 +42,8 @@ void node_keys_load(struct node_keys *self, const struct wire_program *program,
                     struct node_keys_flags *flags, const char *backer_path);
 /* Where the roles put the access list. */
 struct wire_access_store node_keys_store(const struct node_keys *self);
+/* Where the API looks clients up. It points at `self`. */
+struct wire_admission node_keys_admission(const struct node_keys *self);
 /* Before the node listens. Drops --keys_optional if the access list requires credentials. */
 void node_keys_start(struct node_keys *self, void *context);
 /* Warns if clients without a key can reach one of these addresses; `peers` may be NULL. */

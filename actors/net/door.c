@@ -26,7 +26,8 @@ enum {
     READS_SHARE = 4,           /* answers to reads may fill a quarter of the clients' memory, ... */
     SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size, ... */
     BEHIND_BYTES = 256 * 1024, /* ... and for clients that have no more than this unread */
-    ID_BYTES = 12,             /* of a client: its place and the number of its connection */
+    ID_BYTES =
+        WIRE_CONNECTION_ID_BYTES, /* of a client: its place and the number of its connection */
 };
 
 #define SWEEP_EVERY (1 * WIRE_SECOND) /* between two checks of the clients' timeouts */
@@ -77,6 +78,10 @@ static struct wire_client id_of(const struct door_client *client)
     id.salt = client->salt;
     wire_put_u32(id.bytes, client->place + 1); /* as all ids: the first bytes are not all zero */
     wire_put_u64(id.bytes + 4, client->number);
+    if (client->right != WIRE_RIGHT_KEYLESS) {
+        memcpy(id.bytes + ID_BYTES, zmtp_keys_client(&client->zmtp), WIRE_KEY_ID_BYTES);
+        id.size += WIRE_KEY_ID_BYTES;
+    }
     return id;
 }
 
@@ -95,7 +100,7 @@ static struct door_client *find(const struct door *self, const struct wire_clien
 {
     if (id->size < ID_BYTES)
         return find_named(self, id);
-    uint32_t place = id->size == ID_BYTES ? wire_get_u32(id->bytes) - 1 : UINT32_MAX;
+    uint32_t place = wire_get_u32(id->bytes) - 1;
     struct door_client *client = place < self->place_count ? self->clients[place] : NULL;
     return client != NULL && client->number == wire_get_u64(id->bytes + 4) ? client : NULL;
 }

@@ -240,12 +240,21 @@ uint64_t key_list_version(const struct key_list *self)
 
 bool key_list_find(struct key_list *self, const struct wire_key *key, struct wire_listed *client)
 {
+    return key_list_find_by_id(self, span_of(key->bytes, sizeof key->bytes), client);
+}
+
+bool key_list_find_by_id(struct key_list *self, struct span id, struct wire_listed *client)
+{
+    bool is_found = false;
+    assert(id.size >= WIRE_KEY_ID_BYTES && id.size <= WIRE_KEYS_KEY_BYTES);
     pthread_mutex_lock(&self->lock);
-    const struct wire_listed *found = wire_list_find(&self->list, key);
-    if (found != NULL)
-        *client = *found;
+    for (size_t i = 0; i < self->list.count && !is_found; i++) {
+        is_found = memcmp(self->list.clients[i].key.bytes, id.data, id.size) == 0;
+        if (is_found)
+            *client = self->list.clients[i];
+    }
     pthread_mutex_unlock(&self->lock);
-    return found != NULL;
+    return is_found;
 }
 
 bool key_list_is_removed(struct key_list *self, const struct wire_key *key)

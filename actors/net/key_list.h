@@ -43,6 +43,8 @@ bool key_list_is_required(struct key_list *self);
 uint64_t key_list_version(const struct key_list *self);
 /* False: the key is not listed. */
 bool key_list_find(struct key_list *self, const struct wire_key *key, struct wire_listed *client);
+/* Likewise of the key that begins with those bytes. */
+bool key_list_find_by_id(struct key_list *self, struct span id, struct wire_listed *client);
 bool key_list_is_removed(struct key_list *self, const struct wire_key *key);
 /* Appends keys.listed, keys.list_is_bad and keys.knows_prefixes; keys.version, of the stored access
  * list; keys.list_hash, which is equal in nodes that admit the same clients; and, once the list has

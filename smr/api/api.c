@@ -287,6 +287,7 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     self->machine = machine;
     smr_quest_init(&self->quest, &self->self, config, machine->features);
     self->allow_admin = config->allow_admin;
+    self->admission = config->admission;
     self->overseer = config->overseer;
     self->protocol = config->protocol;
     self->untaken_max = smr_untaken_bytes(config);

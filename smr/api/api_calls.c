@@ -76,6 +76,8 @@ void api_send_reply(struct api *self, const struct wire_client *client, uint64_t
         .ballot = self->leader,
         .session = answer->session};
     struct wire_message *m;
+    if (client->is_forwarded && !api_still_admits(self, client))
+        return; /* the door closes a direct connection */
     if (client->is_forwarded) {
         m = api_reply_through_follower(self, client, &reply, out);
     } else {

@@ -126,6 +126,8 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
                         call != NULL && call->read ? self->reads_spread : 0, m->payload, out);
     } else if (call == NULL || !self->leading) {
         refuse_order(self, m->conducted.tag, WIRE_STATUS_NOT_LEADER, out);
+    } else if (!api_still_admits(self, &call->client)) { /* it may have waited long for locks */
+        refuse_order(self, m->conducted.tag, WIRE_STATUS_DENIED, out);
     } else if (m->payload->size >
                WIRE_LARGE_COMMAND_BYTES_MAX) { /* no replica would decode its batch */
         refuse_order(self, m->conducted.tag, WIRE_STATUS_MALFORMED, out);

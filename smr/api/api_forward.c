@@ -4,15 +4,24 @@
  *     client <--REPLY---- follower <-FORWARDED- leader
  *
  * The follower keeps no state and judges nothing. The leader takes the call as if it had come in
- * there, with the client's session and the right of the client's key. So a write counts once, and a
- * read is as current as any other. No call is forwarded twice, since the follower takes its mark off.
+ * there, with the client's session. So a write counts once, and a read is as current as any other.
+ * No call is forwarded twice, since the follower takes its mark off.
+ *
+ * The follower's list of clients may be old, so the leader looks the caller's key up in its own, for
+ * the call and again for the answer. A caller that it refuses gets no answer, not even to a ping, and
+ * so finds no way around the refusal. Only leaders of version 0.4.0 use the follower's right.
  *
  * Both append to the id of the client's connection, so that the answer finds its way back. The
  * follower appends a number of its process, since its next process uses the same ids for other
  * clients. The leader appends the follower's seat. */
 #include "smr/api/api_state.h"
 
-enum { PROCESS_BYTES = sizeof(uint64_t) };
+enum { PROCESS_BYTES = sizeof(uint64_t), APPENDED_BYTES = PROCESS_BYTES + sizeof(wire_replica) };
+
+static_assert(WIRE_CONNECTION_ID_BYTES + WIRE_KEY_ID_BYTES + APPENDED_BYTES <=
+                  WIRE_CLIENT_ID_BYTES_MAX,
+              "a forwarded id fits");
+static_assert((int)APPENDED_BYTES < WIRE_KEY_ID_BYTES, "appended bytes never pass for a key");
 
 /* --- at the follower -------------------------------------------------------------------------- */
 
@@ -91,7 +100,10 @@ void api_receive_forward(struct api *self, wire_time now, const struct wire_mess
     }
     request.client.bytes[request.client.size++] = call->peer;
     request.client.is_forwarded = true;
-    api_receive_request(self, now, &request, out);
+    if (api_admit(self, &request.client))
+        api_receive_request(self, now, &request, out);
+    else
+        self->counters.requests_refused++;
 }
 
 struct wire_message *api_reply_through_follower(struct api *self, const struct wire_client *client,

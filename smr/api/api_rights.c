@@ -4,6 +4,18 @@
 
 #define PAUSE_TIME (WIRE_PAUSE_MS * WIRE_MS)
 
+bool api_admit(const struct api *self, struct wire_client *client)
+{
+    return self->admission.judge == NULL || self->admission.judge(self->admission.context, client);
+}
+
+bool api_still_admits(const struct api *self, const struct wire_client *client)
+{
+    struct wire_client current = *client;
+    return api_admit(self, &current) && current.right >= client->right &&
+           strncmp(current.prefix, client->prefix, strlen(current.prefix)) == 0;
+}
+
 static bool is_covered(const struct api *self, const struct wire_message *m,
                        struct wire_writer *denial)
 {

@@ -179,6 +179,7 @@ struct api {
     bool leaving;                          /* this process is ending */
     bool reads_here;                       /* it takes reads although it does not lead */
     enum wire_protocol protocol;           /* how the group agrees */
+    struct wire_admission admission;       /* looks keys up in this node's list */
     struct smr_overseer overseer;          /* ops NULL: none */
     uint32_t wish_number;                  /* counts the overseer's commands; in their tags */
     bool wish_open;                        /* the overseer's last command is under way */
@@ -313,6 +314,10 @@ void api_doubt_own(struct api *self, wire_time now);
 
 /* --- api_rights.c ----------------------------------------------------------------------------- */
 
+/* Gives the client the right that this node lists for its key now. Returns false if it lists none. */
+bool api_admit(const struct api *self, struct wire_client *client);
+/* Returns true if the client's key allows all that it did when its call came. */
+bool api_still_admits(const struct api *self, const struct wire_client *client);
 /* Returns true if the client's key allows a well-formed REQUEST. */
 bool api_allows(const struct api *self, const struct api_request *request);
 /* Answers a REQUEST that is not handed on. A denial by a prefix carries its reason. */

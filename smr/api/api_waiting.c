@@ -62,6 +62,14 @@ static bool add(struct api *self, struct waiting *waiting, const struct wire_mes
     return true;
 }
 
+/* The caller's key may have changed meanwhile. */
+static void resume(struct api *self, wire_time now, struct waiting_call *call, struct smr_out *out)
+{
+    if (api_admit(self, &call->message.client))
+        api_take_request(self, now, &call->message, out);
+    buf_unref(&call->message.payload);
+}
+
 /* --- elections -------------------------------------------------------------------------------- */
 
 bool api_wait(struct api *self, wire_time now, const struct wire_message *m)
@@ -81,8 +89,7 @@ void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out 
         if (!late && is_open_question(self, &call.message)) {
             put_last(waiting, &call);
         } else {
-            api_take_request(self, now, &call.message, out);
-            buf_unref(&call.message.payload);
+            resume(self, now, &call, out);
         }
     }
 }
@@ -114,8 +121,7 @@ void api_end_slowed(struct api *self, wire_time now, wire_time until, struct smr
 {
     while (self->slowed.count > 0 && first_due(&self->slowed) <= until) {
         struct waiting_call call = take_first(&self->slowed);
-        api_take_request(self, now, &call.message, out);
-        buf_unref(&call.message.payload);
+        resume(self, now, &call, out);
     }
     if (self->slowed.count == 0 && self->last_turn > now)
         self->last_turn = now;

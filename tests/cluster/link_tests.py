@@ -1,13 +1,15 @@
 """One cut link between machines stops no call."""
 
 import itertools
+import shutil
 import threading
 
 import pytest
 
 from harness import in_own_network
+from keys_tests import as_client, keys, make_keys
 from lab import cluster as local, links, network
-from lab.checks import wait_until
+from lab.checks import end, wait_until
 from lab.guests import python_module
 from lab.processes import execute
 
@@ -75,3 +77,36 @@ def test_status_names_the_link_and_orders_go_round_it(place):
             f".{lone} cannot reach {leader}; m." in problem["text"] for problem in status["problems"]), links.LIMIT_S)
         net.heal(lone)
         cluster.wait_healthy(links.LIMIT_S)
+
+
+@in_own_network
+def test_leader_judges_the_key_of_a_forwarded_call(place):
+    """The client reaches only the followers, and only the leader gets the new lists."""
+    directory, madkv = make_keys(place), python_module()
+    flags = ["--keys", shutil.copytree(directory, place.path("old"))]
+    with as_client(f"{directory}/admin.key"), links.Machines(local.Topology(3, 1, 3)) as net, \
+            place.cluster(3, 1, 3, network=net, manager_args=flags, server_args=flags) as cluster:
+        end(cluster, "s0.0")
+        cluster.restart("s0.0", ["--keys", directory])
+        execute(cluster.command("madkv-admin", "prefer", "s0.0"), timeout=links.LIMIT_S).ended_with(0)
+        wait_until("leading", lambda: cluster.leader("s0") == "s0.0", links.LIMIT_S)
+        net.cut("1", ["0"], network.BOTH)
+
+        def put(key, timeout):
+            with net.visit("1"), madkv.Client(cluster.manager_addrs, key_file=place.path("old/writer.key"),
+                                              timeout=timeout, notice=None) as client:
+                client.put(key, "v")
+
+        def change(*words):
+            lists = cluster.log("s0.0").count("is in force")
+            keys(words[0], directory, *words[1:]).ended_with(0)
+            wait_until("in force", lambda: cluster.log("s0.0").count("is in force") > lists)
+        put("k", links.LIMIT_S)
+        change("add", "writer", "write", "--prefix", "own/")
+        with pytest.raises(madkv.Error, match="own/"):
+            put("outside", links.LIMIT_S)
+        change("remove", "writer")
+        with pytest.raises(madkv.Error):
+            put("own/k", 4)
+        with madkv.Client(cluster.manager_addrs) as client:
+            assert client.get_many(["k", "outside", "own/k"]) == [b"v", None, None]

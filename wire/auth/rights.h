@@ -21,6 +21,26 @@ static inline bool wire_right_allows(enum wire_right has, enum wire_right needs)
     return has == WIRE_RIGHT_KEYLESS || has >= needs;
 }
 
+/* A client's id begins with the door's name for the connection. If that has a key, the first 88
+ * bits of the public key follow. Nodes that forward a call append to the id. */
+enum { WIRE_CONNECTION_ID_BYTES = 12, WIRE_KEY_ID_BYTES = 11 };
+
+/* Returns the bytes that name the client's key. They are empty if it has none, or if a follower of
+ * version 0.4.0 has forwarded its call. */
+static inline struct span wire_client_key_id(const struct wire_client *client)
+{
+    const bool is_named = client->size >= WIRE_CONNECTION_ID_BYTES + WIRE_KEY_ID_BYTES;
+    return span_of(client->bytes + WIRE_CONNECTION_ID_BYTES, is_named ? WIRE_KEY_ID_BYTES : 0);
+}
+
+/* Where a role looks a client up in its node's current list. */
+struct wire_admission {
+    /* Sets the client's right and prefix. Returns false if the node does not admit the client.
+     * NULL: the node has no keys. */
+    bool (*judge)(const void *context, struct wire_client *client);
+    const void *context; /* the first argument of `judge` */
+};
+
 /* As the list of clients spells it. */
 const char *wire_right_text(enum wire_right right);
 /* False: the word is not read, write or admin. */

@@ -8,11 +8,27 @@
 
 enum { MEGABYTE = 1024 * 1024 };
 
+static enum wire_right listed; /* the right that the leader's list has; KEYLESS: none */
+
+static bool judge(const void *context, struct wire_client *client)
+{
+    (void)context;
+    client->right = (uint8_t)listed;
+    return listed != WIRE_RIGHT_KEYLESS;
+}
+
+static struct smr_traits describe(struct span body)
+{
+    return (struct smr_traits){.kind = counting_machine_describe(body).kind,
+                               .right = WIRE_RIGHT_WRITE};
+}
+
 static void start_api(wire_replica leader, uint64_t start)
 {
-    static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
+    static const struct smr_machine_ops machine = {.describe = describe};
     struct smr_config config = stand_config(3);
     config.self.start = start;
+    config.admission.judge = judge;
     stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
                            .leadership = {.leading = leader == 0, .ballot = BALLOT(3, leader)}));
@@ -32,20 +48,27 @@ static struct wire_message carry(enum wire_type type)
     return decoded;
 }
 
-/* Returns the leader's answer to a write of a client that may only read. */
-static struct wire_message forward_write(void)
+/* Hands the leader a call of a client that may write by the follower's list. */
+static void forward(enum wire_call_kind kind, enum wire_right at_leader)
 {
-    struct wire_message m =
-        FROM_CLIENT(text_buf("word"), .tag = 5, .kind = WIRE_CALL_WRITE | WIRE_CALL_FORWARDED,
-                    .session = 9, .number = 1);
-    m.client.right = WIRE_RIGHT_READ;
+    struct wire_message m = FROM_CLIENT(
+        text_buf("word"), .tag = 5, .kind = kind | WIRE_CALL_FORWARDED, .session = 9, .number = 1);
+    m.client.right = WIRE_RIGHT_WRITE;
+    listed = at_leader;
     memcpy(m.client.prefix, "own/", sizeof "own/");
     start_api(1, 1);
     stand_feed(stand, m);
     m = carry(WIRE_MESSAGE_FORWARD);
     ck_assert_str_eq(m.forward.caller.prefix, "own/");
+    ck_assert_int_eq(m.forward.caller.right, WIRE_RIGHT_WRITE);
     start_api(0, 1);
     stand_feed(stand, m);
+}
+
+/* Returns the leader's answer to a write of a client that may only read by the leader's list. */
+static struct wire_message forward_write(void)
+{
+    forward(WIRE_CALL_WRITE, WIRE_RIGHT_READ);
     return carry(WIRE_MESSAGE_FORWARDED);
 }
 
@@ -59,6 +82,32 @@ TEST(test_forwarded_call_has_the_right_of_its_caller)
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
     ck_assert_uint_eq(m->reply.status, WIRE_STATUS_DENIED | WIRE_REPLY_FORWARDED);
     ck_assert(m->reply.tag == 5 && m->client.size == 1 && m->client.bytes[0] == 'c');
+}
+
+TEST_LOOP(test_leader_takes_neither_call_nor_ping_of_a_key_that_it_does_not_list, 0, 2)
+{
+    forward(_i == 0 ? WIRE_CALL_WRITE : WIRE_CALL_TOPOLOGY, WIRE_RIGHT_KEYLESS);
+    stand_nothing(stand);
+}
+
+TEST_LOOP(test_forwarded_call_gets_no_answer_once_its_key_is_removed, 0, 2)
+{
+    forward(WIRE_CALL_WRITE, WIRE_RIGHT_WRITE);
+    const uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+    listed = _i == 0 ? WIRE_RIGHT_KEYLESS : WIRE_RIGHT_ADMIN;
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result.tag = tag, .payload = text_buf("secret")));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FORWARDED), _i);
+}
+
+TEST_LOOP(test_coordinator_commits_only_while_the_key_may_write, WIRE_RIGHT_KEYLESS,
+          WIRE_RIGHT_NODE)
+{
+    forward(WIRE_CALL_WRITE, WIRE_RIGHT_WRITE);
+    const uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+    listed = (enum wire_right)_i;
+    stand_feed(stand, FROM(CONDUCTOR, 0, CONDUCTED, .conducted = {.tag = tag, .order = true},
+                           .payload = text_buf("word")));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), listed >= WIRE_RIGHT_WRITE);
 }
 
 TEST(test_forwarded_answer_reaches_no_client_of_the_next_process)
