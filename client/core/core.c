@@ -92,6 +92,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->backoff_max = or_default(config->backoff_max, CLIENT_BACKOFF_MAX);
     core->fixed = config->manager_count == 0;
     core->hedges_at_once = config->hedges_at_once;
+    core->window = config->window != 0 ? config->window : WIRE_SESSION_WINDOW;
     core->follows = config->follows;
     client_home_init(&core->home, config->follows != 0 ? config->follows : config->cluster, config->takes_any_cluster);
     core->is_eager = core->doubts_map = config->is_eager && !core->fixed;

@@ -78,6 +78,7 @@ struct client_core_config {
     wire_time backoff_min;       /* 0: CLIENT_BACKOFF_MIN */
     wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
     bool hedges_at_once;         /* for tests: both delays of hedging are zero */
+    uint8_t window;              /* for tests: consecutive numbers that a session may have open; 0: WIRE_SESSION_WINDOW */
     uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
     uint64_t cluster;            /* of a client: the one that its user expects; 0: the first one that answers */
     bool takes_any_cluster;      /* of a client: it joins whichever cluster answers */
@@ -111,7 +112,7 @@ struct client_ask {
     wire_time timeout;        /* give up that long after submit; 0: never */
     bool of_partition;        /* it is not for the managers, but for ... */
     uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
-    bool may_wait;            /* for long. Such writes have a session of their own, so that they stop no other one's window */
+    bool may_wait;            /* for long. Such writes have sessions of their own, so that they never fill the others' window */
     void *context;            /* handed back with the end of the call */
 };
 

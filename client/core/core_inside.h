@@ -86,6 +86,7 @@ struct request {
     uint64_t life;                /* likewise: which session of its group, by session.life */
     uint64_t number;              /* likewise; of WATCH: which of the client's */
     uint64_t lowest;              /* as it was when it got its number */
+    bool has_old_session;         /* its session is still open, but a newer one gives the numbers */
 };
 TAILQ_HEAD(request_queue, request);
 
@@ -94,6 +95,7 @@ struct session {
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t id;                  /* of the open session, or 0 */
     wire_time seen;               /* when an answer last showed that it exists */
+    wire_time advanced;           /* since when `lowest` has been waiting for its end */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
     uint64_t next_number;         /* next to be given, from 1 */
     uint64_t lowest;              /* lowest number without an end; <= next_number */
@@ -246,6 +248,7 @@ struct client_core {
     bool fixed;            /* no managers: the addresses are the only partition's */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
     bool hedges_at_once;   /* see config */
+    uint8_t window;        /* see config */
     bool closed;           /* close was called */
     wire_time try_timeout;                                         /* see config */
     wire_time try_timeout_max;                                     /* see config */
@@ -543,13 +546,19 @@ void refresh_follow_shape(struct client_core *core, wire_time asked);
 bool refresh_hear(struct client_core *core, struct client_endpoint from, const struct wire_message *reply);
 
 /* --- core_session.c --- */
-/* Numbers waiting writes as far as the window goes; opens a session if there is none. */
+/* Numbers waiting writes as far as the window goes. Opens a session if there is none, or if its window is stuck. */
 void session_advance(struct client_core *core, struct group *group);
+/* Returns when that is due without an event. */
+wire_time session_deadline(const struct client_core *core, const struct group *group);
+/* Returns a number below which no write of the request's session is open. */
+uint64_t session_lowest(struct client_core *core, const struct request *request);
+/* The server said BUSY to the request, which is HELD. It loses its number if a write that waits may be the cause. */
+void session_note_busy(struct client_core *core, struct request *request);
 void session_opened(struct client_core *core, struct session *self, uint64_t id);
 /* Gives a write the next number. Returns false if it has to wait for one, or another write does. */
 bool session_try_number(const struct client_core *core, struct session *self, struct request *request);
 /* The number of the request, if it has one, will not be asked for again. */
-void session_release(struct client_core *core, const struct request *request);
+void session_release(struct client_core *core, struct request *request);
 /* Whether a write's number is of the session that is open now. */
 static inline bool session_is_current(const struct group *group, const struct request *request)
 {

@@ -28,7 +28,7 @@ static bool is_small_write(const struct client_core *core, const struct call *ca
 static bool send_ahead(struct client_core *core, struct group *group, struct call *call)
 {
     const struct request *before = call->earlier->request;
-    if (!is_small_write(core, call))
+    if (!is_small_write(core, call) || (call->request == NULL && before->has_old_session))
         return false;
     if (call->request == NULL)
         route_make_request(core, call, group->id);
@@ -59,7 +59,8 @@ void order_send_later(struct client_core *core, const struct call *call)
         return;
     struct group *group = group_find(core, request->group);
     bool goes_on = group->trouble == CLIENT_TROUBLE_NONE && core->now >= group->pipelines_from &&
-                   request->epoch == group->epoch && session_is_current(group, request) &&
+                   request->epoch == group->epoch &&
+                   (session_is_current(group, request) || request->has_old_session) &&
                    is_small_write(core, call);
     for (struct call *later = call->later; goes_on && later != NULL; later = later->later)
         goes_on = send_ahead(core, group, later);

@@ -184,6 +184,9 @@ static void on_overload(struct client_core *core, const struct answer *answer)
     core->counters.busy += !full;
     if (group_shun(core, answer->group, answer->request, false))
         return;
+    request_hold(core, answer->request);
+    if (!full)
+        session_note_busy(core, answer->request);
     again(core, answer, answer->from, full ? CLIENT_TROUBLE_FULL : CLIENT_TROUBLE_BUSY);
     follow_table(core, answer);
 }

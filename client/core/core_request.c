@@ -93,6 +93,8 @@ static void group_pause(struct client_core *core, struct group *group, enum clie
 
 static void group_note(struct client_core *core, struct group *group, enum client_trouble trouble)
 {
+    if (group == &core->managers && trouble != CLIENT_TROUBLE_NOT_FOUNDED)
+        seats_ask(core);
     if (group->trouble == CLIENT_TROUBLE_NONE)
         group->trouble_since = core->now;
     else if (trouble == CLIENT_TROUBLE_UNREACHABLE && group->trouble != trouble &&
@@ -117,8 +119,6 @@ void group_retreat(struct client_core *core, struct group *group, uint64_t epoch
                    enum client_trouble trouble)
 {
     group_note(core, group, trouble);
-    if (group == &core->managers && trouble != CLIENT_TROUBLE_NOT_FOUNDED)
-        seats_ask(core);
     if (epoch != group->epoch)
         return;
     group_pause(core, group, trouble);
@@ -329,8 +329,7 @@ struct wire_message *request_copy(struct client_core *core, struct group *group,
     message->request.tag = serial << REQUEST_PLACE_BITS | request->place;
     message->request.session = request->session;
     message->request.number = request->number;
-    /* Under a session that was given up only the number itself is known to be safe. */
-    message->request.lowest = session_is_current(group, request) ? group->sessions[request->may_wait].lowest : request->lowest;
+    message->request.lowest = session_lowest(core, request);
     message->payload = buf_ref(request->payload);
     return message;
 }
@@ -510,11 +509,18 @@ void group_time_out(struct client_core *core, struct group *group)
     leader_ask(core, group);
     while (core->now >= timeout_of(&group->flight)) {
         struct request *request = TAILQ_FIRST(&group->flight);
-        bool stays = leader_is_confirmed(group, request);
+        bool stays = leader_is_confirmed(group, request) || (request->to == group->target && core->now - group->heard < CLIENT_ASK_AFTER);
         core->counters.timeouts++;
         group->overdue_serial = request->last_serial;
-        request_unanswered(core, group, request, stays ? request->to : WIRE_NO_REPLICA,
-                           stays ? CLIENT_TROUBLE_NO_LEADER : CLIENT_TROUBLE_UNREACHABLE);
+        if (!stays && group->replica_count > 1) {
+            request_unanswered(core, group, request, WIRE_NO_REPLICA, CLIENT_TROUBLE_UNREACHABLE);
+            continue;
+        }
+        /* The request may wait for a lock, and a pause would hold the group's other requests up. */
+        group_note(core, group, stays ? CLIENT_TROUBLE_NO_LEADER : CLIENT_TROUBLE_UNREACHABLE);
+        group->epoch += request->epoch == group->epoch;
+        request->in_doubt |= request_changes(request);
+        request_enqueue(core, request);
     }
     hedge_send(core, group);
     time_out(core, group, &group->turns);
@@ -527,7 +533,7 @@ wire_time group_deadline(const struct client_core *core, const struct group *gro
     const wire_time due[] = {TAILQ_EMPTY(&group->ready) ? WIRE_NEVER : group->not_before,
                              timeout_of(&group->flight), timeout_of(&group->turns),
                              timeout_of(&group->watches), leader_deadline(group), hedge_deadline(core, group),
-                             detour_deadline(group), watch_ping_deadline(group)};
+                             detour_deadline(group), watch_ping_deadline(group), session_deadline(core, group)};
     wire_time deadline = WIRE_NEVER;
     for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
         deadline = due[i] < deadline ? due[i] : deadline;

@@ -3,21 +3,29 @@
  *
  * Numbers are given in order and their ends come in any order; `ended` has a bit for each number
  * from `lowest` on, and lowest moves over ended ones. The servers keep answers from lowest up and
- * hold all below it for stale, so a number must count as ended only once nobody waits for it. */
+ * hold all below it for stale, so a number must count as ended only once nobody waits for it.
+ *
+ * So one write that waits for a lock stops the window. The later writes then go on in a new session, and the old one is
+ * closed when its last write ends. The OPEN passes through the log behind the writes before it, so a group that is merely
+ * slow still gets only about a window of writes at a time. */
 #include "client/core/core_inside.h"
 
 #include <assert.h>
 
 static_assert(WIRE_SESSION_WINDOW <= 64, "a window fits the bits of `ended`");
 
-static bool window_open(const struct session *self)
+#define STUCK_AFTER (50 * WIRE_MS) /* a window that has not moved for so long may wait for a lock */
+
+static bool window_open(const struct client_core *core, const struct session *self)
 {
-    return self->id != 0 && self->next_number - self->lowest < WIRE_SESSION_WINDOW;
+    return self->id != 0 && self->next_number - self->lowest < core->window;
 }
 
-static void number_end(struct session *self, uint64_t number)
+static void number_end(struct session *self, wire_time now, uint64_t number)
 {
     assert(number >= self->lowest && number < self->next_number);
+    if (number == self->lowest)
+        self->advanced = now;
     self->ended |= UINT64_C(1) << (number - self->lowest);
     while ((self->ended & 1) != 0) {
         self->ended >>= 1;
@@ -28,8 +36,10 @@ static void number_end(struct session *self, uint64_t number)
 
 static bool give_number(const struct client_core *core, struct session *self, struct request *request)
 {
-    if (!window_open(self) || refresh_holds_write(core, request))
+    if (!window_open(core, self) || refresh_holds_write(core, request))
         return false;
+    if (self->next_number == self->lowest)
+        self->advanced = core->now;
     request->session = self->id;
     request->life = self->life;
     request->number = self->next_number++;
@@ -42,13 +52,26 @@ bool session_try_number(const struct client_core *core, struct session *self, st
     return TAILQ_EMPTY(&self->waiting) && give_number(core, self, request);
 }
 
+/* Returns when to send an OPEN. If most of a full window has ended, the group is not slow. */
+static wire_time open_deadline(const struct client_core *core, const struct session *self)
+{
+    if (TAILQ_EMPTY(&self->waiting) || self->opening != NULL || window_open(core, self))
+        return WIRE_NEVER;
+    return self->id == 0 || 2 * __builtin_popcountll(self->ended) >= core->window ? 0 : self->advanced + STUCK_AFTER;
+}
+
+wire_time session_deadline(const struct client_core *core, const struct group *group)
+{
+    return wire_time_min(open_deadline(core, &group->sessions[false]), open_deadline(core, &group->sessions[true]));
+}
+
 static void advance(struct client_core *core, struct session *self)
 {
     struct request *request;
     uint8_t *nothing;
     while ((request = TAILQ_FIRST(&self->waiting)) != NULL && give_number(core, self, request))
         request_enqueue(core, request);
-    if (request == NULL || self->id != 0 || self->opening != NULL)
+    if (request == NULL || core->now < open_deadline(core, self))
         return;
     self->opening = request_new(core, REQUEST_FOR_OPEN, WIRE_CALL_OPEN, request->group, buf_new(0, &nothing));
     self->opening->may_wait = request->may_wait;
@@ -61,9 +84,68 @@ void session_advance(struct client_core *core, struct group *group)
     advance(core, &group->sessions[true]);
 }
 
+/* It is sent once. If it is lost, the group ends the session by its age. */
+static void send_close(struct client_core *core, const struct group *group, uint64_t id)
+{
+    uint8_t *nothing;
+    struct wire_message *message = detour_request(core, group, group->target, WIRE_CALL_CLOSE);
+    message->request.session = id;
+    message->payload = buf_new(0, &nothing);
+}
+
+/* The session gives no more numbers. */
+static void retire(struct client_core *core, const struct group *group, struct session *self)
+{
+    for (struct call *call = TAILQ_FIRST(&core->calls); call != NULL; call = TAILQ_NEXT(call, link)) {
+        struct request *request = call->request;
+        if (request != NULL && request->group == group->id && request->session == self->id)
+            request->has_old_session = true;
+    }
+    if (self->lowest == self->next_number)
+        send_close(core, group, self->id);
+    self->id = 0;
+}
+
+/* Returns the lowest number of the other open writes in the request's session; UINT64_MAX: there is none. */
+static uint64_t lowest_of_others(const struct client_core *core, const struct request *request)
+{
+    uint64_t lowest = UINT64_MAX;
+    for (const struct call *call = TAILQ_FIRST(&core->calls); call != NULL; call = TAILQ_NEXT(call, link)) {
+        const struct request *other = call->request;
+        if (other != NULL && other != request && other->has_old_session && other->group == request->group &&
+            other->session == request->session && other->number < lowest)
+            lowest = other->number;
+    }
+    return lowest;
+}
+
+uint64_t session_lowest(struct client_core *core, const struct request *request)
+{
+    const struct group *group = group_find(core, request->group);
+    if (session_is_current(group, request))
+        return group->sessions[request->may_wait].lowest;
+    uint64_t lowest = request->has_old_session ? lowest_of_others(core, request) : request->lowest;
+    return lowest < request->number ? lowest : request->number;
+}
+
+/* A server refuses writes that are far ahead of `lowest` while their answers are large (api_answer_fits). */
+void session_note_busy(struct client_core *core, struct request *request)
+{
+    struct group *group = group_find(core, request->group);
+    struct session *self = &group->sessions[request->may_wait];
+    if (request->in_doubt || request->number == session_lowest(core, request))
+        return;
+    if (session_is_current(group, request) && self->ended != 0 && core->now >= self->advanced + CLIENT_ASK_AFTER)
+        retire(core, group, self);
+    if (request->has_old_session)
+        session_unnumber(core, request);
+}
+
 void session_opened(struct client_core *core, struct session *self, uint64_t id)
 {
-    assert(self->id == 0 && id != 0);
+    assert(id != 0);
+    if (self->id != 0)
+        retire(core, group_find(core, self->opening->group), self);
     request_free(core, &self->opening);
     self->id = id;
     self->seen = core->now;
@@ -73,11 +155,14 @@ void session_opened(struct client_core *core, struct session *self, uint64_t id)
     core->counters.sessions++;
 }
 
-void session_release(struct client_core *core, const struct request *request)
+void session_release(struct client_core *core, struct request *request)
 {
     struct group *group = group_find(core, request->group);
     if (group != NULL && session_is_current(group, request))
-        number_end(&group->sessions[request->may_wait], request->number);
+        number_end(&group->sessions[request->may_wait], core->now, request->number);
+    else if (request->has_old_session && !core->moving && lowest_of_others(core, request) == UINT64_MAX)
+        send_close(core, group, request->session);
+    request->has_old_session = false;
 }
 
 void session_unnumber(struct client_core *core, struct request *request)
@@ -110,13 +195,8 @@ void session_gone(struct client_core *core, struct group *group, bool may_wait, 
 void session_close(struct client_core *core, struct group *group)
 {
     for (struct session *self = group->sessions; self <= &group->sessions[true]; self++) {
-        if (self->id == 0)
-            continue;
-        uint8_t *nothing;
-        struct wire_message *message = group_message(core, group, group->target);
-        message->request.kind = WIRE_CALL_CLOSE;
-        message->request.session = self->id;
-        message->payload = buf_new(0, &nothing);
+        if (self->id != 0)
+            send_close(core, group, self->id);
         self->id = 0;
     }
 }

@@ -37,7 +37,7 @@ class _Lane:
     """A session, and its calls in flight."""
 
     session: Session
-    is_for_several: bool  # a call that waits for a dead partition holds up others of its session, also in live ones
+    is_for_several: bool  # calls that wait for a dead partition must not fill a session that live ones need
     calls: dict[int, Call] = dataclasses.field(default_factory=dict)
 
 

@@ -120,6 +120,96 @@ TEST(test_core_keeps_within_the_window_of_a_session)
     world_free(world);
 }
 
+static void put_numbered(struct world *world, int number)
+{
+    char key[16];
+    snprintf(key, sizeof key, "k%d", number);
+    world_call(world, WIRE_KV_PUT, key, "v");
+}
+
+/* Takes the next send, which must be of that kind and session. */
+static struct sent sent_in(struct world *world, enum wire_call_kind kind, uint64_t session)
+{
+    struct sent sent = world_sent_kind(world, kind, 0);
+    ck_assert_uint_eq(sent.message.request.session, session);
+    buf_unref(&sent.message.payload);
+    return sent;
+}
+
+static void answer_put(struct world *world, struct sent sent, int call)
+{
+    world_reply_value(world, &sent, WIRE_KV_PUT, NULL);
+    world_expect_done(world, (uint64_t)call, CLIENT_OK, CLIENT_REASON_NONE);
+}
+
+/* One write waits, or a whole window of them. */
+TEST_LOOP(test_waiting_writes_hold_up_no_later_one, 0, 2)
+{
+    const int waiting = _i == 0 ? 1 : WIRE_SESSION_WINDOW;
+    struct world *world = world_new(0, 1);
+    struct sent sents[WIRE_SESSION_WINDOW];
+    for (int i = 0; i <= WIRE_SESSION_WINDOW; i++)
+        put_numbered(world, i);
+    world_give_session(world, 0, 9);
+    for (int i = 0; i < WIRE_SESSION_WINDOW; i++)
+        sents[i] = sent_in(world, WIRE_CALL_WRITE, 9);
+    for (int i = waiting; i < WIRE_SESSION_WINDOW; i++)
+        answer_put(world, sents[i], i + 1);
+    world_pass(world, _i * 50 * WIRE_MS);
+    world_give_session(world, 0, 10);
+    answer_put(world, sent_in(world, WIRE_CALL_WRITE, 10), WIRE_SESSION_WINDOW + 1);
+    world_until_send(world);
+    for (int i = 0; i < waiting; i++) {
+        sents[i] = sent_in(world, WIRE_CALL_WRITE, 9);
+        ck_assert(sents[i].message.request.number == (uint64_t)i + 1 && sents[i].message.request.lowest == 1);
+    }
+    for (int i = 0; i < waiting; i++) {
+        world_expect_nothing(world);
+        answer_put(world, sents[i], i + 1);
+    }
+    sent_in(world, WIRE_CALL_CLOSE, 9);
+    world_free(world);
+}
+
+/* A server refuses so while the session's answers are large. A write in doubt must stay. */
+TEST_LOOP(test_write_that_is_refused_behind_a_waiting_one_changes_its_session, 0, 2)
+{
+    struct world *world = world_new(0, 1);
+    for (int i = 0; i < 3; i++)
+        put_numbered(world, i);
+    world_give_session(world, 0, 9);
+    sent_in(world, WIRE_CALL_WRITE, 9);
+    answer_put(world, sent_in(world, WIRE_CALL_WRITE, 9), 2);
+    struct sent refused = sent_in(world, WIRE_CALL_WRITE, 9);
+    world_pass(world, CLIENT_ASK_AFTER);
+    if (_i == 1) {
+        world_reply(world, &refused, WIRE_STATUS_IN_DOUBT);
+        world_until_send(world);
+        refused = sent_in(world, WIRE_CALL_WRITE, 9);
+    }
+    world_reply(world, &refused, WIRE_STATUS_BUSY);
+    world_until_send(world);
+    if (_i == 0)
+        world_give_session(world, 0, 10);
+    answer_put(world, sent_in(world, WIRE_CALL_WRITE, _i == 0 ? 10 : 9), 3);
+    world_free(world);
+}
+
+TEST(test_repeats_of_a_waiting_write_delay_no_other_call)
+{
+    struct world *world = world_new(0, 1);
+    put_numbered(world, 0);
+    world_give_session(world, 0, 9);
+    for (int i = 1; i < 5; i++) {
+        sent_in(world, WIRE_CALL_WRITE, 9);
+        put_numbered(world, i);
+        answer_put(world, sent_in(world, WIRE_CALL_WRITE, 9), i + 1);
+        world_pass(world, CLIENT_TRY_TIMEOUT);
+    }
+    world_forget(world);
+    world_free(world);
+}
+
 TEST(test_core_refuses_calls_past_its_bound)
 {
     struct world *world = world_new(1, 1);

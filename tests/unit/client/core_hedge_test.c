@@ -61,7 +61,8 @@ static unsigned marks_during(wire_time time, bool leader_answers_questions)
     for (wire_time end = world->now + time; world->now < end;) {
         uint32_t questions = world->questions;
         world_pass(world, WIRE_MS);
-        if (leader_answers_questions && world->questions > questions)
+        bool is_for_follower = world->question.to.replica != first.to.replica;
+        if ((leader_answers_questions || is_for_follower) && world->questions > questions)
             world_name_leader(world, first.to.replica, 1);
         while (world->send_count > 0) {
             struct sent sent = world_sent(world);
