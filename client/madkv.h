@@ -301,7 +301,7 @@ struct madkv_guard madkv_range_guard(struct madkv_bytes page, const void *last, 
 /* --- locks ------------------------------------------------------------------------------------
  *
  * A lock is a key with a TTL. A thread of the library renews it until it is released, also while the program computes,
- * blocks or hangs. If the holder dies, the lock is free after the TTL. A holder that was
+ * blocks or hangs, unless renewal is manual. If the holder dies, the lock is free after the TTL. A holder that was
  * only stopped may wake up after the next one began. So a holder adds madkv_lock_guard to its checks, and passes
  * madkv_lock_token to other systems, which refuse tokens lower than the highest that they have seen.
  *
@@ -337,9 +337,13 @@ struct madkv_locking {
  * MADKV_LATE: others kept it for wait_ms. If a failed call may have written the key, the handle deletes it when the service
  * answers again. */
 enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what, struct madkv_lock **lock);
-/* Returns true if the lock is still held, and never waits. To hear of a loss in time, call it again within *next_ms. A lock
- * is lost for good if its key was changed, or the library could not renew it in time. */
+/* Returns true if the lock is still held; call it again within *next_ms. A lock is lost for good if its key was changed, or
+ * was not renewed in time. It waits only for a manual renewal that is due, and never past the moment when the lock is lost. */
 bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms);
+/* With true, a program that hangs loses the locks and leases that it begins from now on. Only madkv_lock_renew renews a
+ * struct madkv_lock then, and other leases go on only during madkv_wait and blocking calls. A clone inherits the setting.
+ * madkv_open sets it if the environment has MADKV_RENEWAL=manual. */
+void madkv_set_manual_renewal(struct madkv *kv, bool is_manual);
 /* The fencing token: higher than that of each earlier holder of this lock. */
 uint64_t madkv_lock_token(const struct madkv_lock *lock);
 /* A guard for madkv_check that holds only while no later holder can have the lock. It points into the lock. */

@@ -27,6 +27,7 @@ struct madkv {
     struct wire_reader unread; /* pairs of the last scan not taken yet */
     bool more;                 /* the last scan ended early, with pairs left */
     bool is_unordered;         /* see madkv_set_ordered */
+    atomic_bool is_manual;     /* see madkv_set_manual_renewal; other threads may clone it */
     struct wire_reader items;  /* items of the last check not taken yet */
     struct wire_writer body;   /* scratch: of a check */
     struct wire_check *check;  /* likewise, as the program's stack may be small; NULL at first */
@@ -83,6 +84,12 @@ enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *wh
                                 enum leases_kind kind, uint64_t *number);
 /* Passes on the renewer's notices and its failure. */
 void leases_hear(struct madkv *kv);
+/* The program waits in the library, so its manual leases go on. A held lock of madkv_lock_acquire does not. */
+void leases_allow(struct madkv *kv);
+/* Lets such a lock renew itself, if that is due. */
+void leases_allow_renewal(struct madkv *kv, uint64_t number);
+/* Returns when to call that again; 0: the renewal is under way; WIRE_NEVER: the lock needs none. */
+wire_time leases_renewal_due(struct madkv *kv, uint64_t number);
 bool leases_have_news(const struct madkv *kv);
 /* Returns the number of a lease that has changed since it was last returned; there must be one. */
 uint64_t leases_next_news(struct madkv *kv);

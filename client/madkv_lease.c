@@ -70,6 +70,50 @@ uint64_t leases_next_news(struct madkv *kv)
     return one->number;
 }
 
+/* --- manual renewal --------------------------------------------------------------------------- */
+
+void madkv_set_manual_renewal(struct madkv *kv, bool is_manual)
+{
+    kv->is_manual = is_manual;
+}
+
+void leases_allow(struct madkv *kv)
+{
+    struct renewed *one;
+    if (kv->renewer == NULL || !atomic_exchange(&kv->renewer->awaits_program, false))
+        return;
+    pthread_mutex_lock(&kv->renewer->mutex);
+    TAILQ_FOREACH(one, &kv->renewer->leases, link)
+    {
+        if ((one->is_reported || one->lease->state == LEASE_WAITING) &&
+            lease_allow(one->lease, client_clock()))
+            renewer_touch(kv->renewer, one);
+    }
+    pthread_mutex_unlock(&kv->renewer->mutex);
+}
+
+void leases_allow_renewal(struct madkv *kv, uint64_t number)
+{
+    struct renewed *one = lock_lease(kv, number);
+    if (one == NULL)
+        return;
+    if (lease_allow(one->lease, client_clock()))
+        renewer_touch(kv->renewer, one);
+    pthread_mutex_unlock(&kv->renewer->mutex);
+}
+
+wire_time leases_renewal_due(struct madkv *kv, uint64_t number)
+{
+    const struct renewed *one = lock_lease(kv, number);
+    wire_time due = WIRE_NEVER;
+    if (one == NULL)
+        return due;
+    if (one->lease->config.is_manual && one->lease->state == LEASE_HELD)
+        due = one->lease->is_allowed ? 0 : lease_call_due(one->lease);
+    pthread_mutex_unlock(&kv->renewer->mutex);
+    return due;
+}
+
 /* --- beginning -------------------------------------------------------------------------------- */
 
 static const char *fault_of(const struct madkv_leasing *what, uint64_t ttl_ms)
@@ -120,6 +164,7 @@ enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *wh
                                   .value = span_of(what->value, what->value_size),
                                   .is_lock = what->is_lock,
                                   .is_claim = kind == LEASES_CLAIM,
+                                  .is_manual = kv->is_manual,
                                   .ttl = (wire_time)ttl_ms * WIRE_MS,
                                   .wait = what->has_limit ? what->wait_ms * WIRE_MS : WIRE_NEVER,
                                   .timeout = kv->timeout,
@@ -135,6 +180,7 @@ enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *wh
     *one = (struct renewed){.lease = lease_new(&config, client_clock()),
                             .number = kv->last_lease,
                             .is_reported = kind != LEASES_BLOCKING};
+    lease_allow(one->lease, client_clock());
     *number = one->number;
     kv->leases++;
     kv->reported += one->is_reported;

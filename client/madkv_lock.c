@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { ASK_AGAIN_MS = 500 }; /* so that a holder hears of a loss within a second */
+#define ASK_AGAIN (500 * WIRE_MS) /* so that a holder hears of a loss within a second */
 
 struct madkv_lock {
     struct madkv *kv;         /* has the lease */
@@ -13,23 +13,31 @@ struct madkv_lock {
     uint8_t bytes[];          /* the key, then the value */
 };
 
-/* Waits until the lease is held or has ended, and keeps the results of other calls for madkv_wait.
+/* Waits for the next event, and keeps the result of another call for madkv_wait. Returns false if
+ * the watched descriptor hung up. */
+static bool await_event(struct madkv *kv)
+{
+    struct client_done done;
+    const enum handle_event event = handle_work(kv, WIRE_NEVER, &done);
+    if (event == HANDLE_RESULT)
+        handle_keep(kv, &done);
+    if (event == HANDLE_HUNG)
+        handle_hung_up(kv);
+    handle_arm(kv);
+    return event != HANDLE_HUNG;
+}
+
+/* Waits until the lease is held or has ended.
  * Returns false if the watched descriptor hung up, or memory ran out. */
 static bool await_decision(struct madkv *kv, uint64_t number, struct madkv_lease_status *status)
 {
-    struct client_done done;
     while (madkv_lease_status(kv, number, status)) {
         if (status->state != MADKV_LEASE_WAITING && status->state != MADKV_LEASE_ENDING) {
             handle_arm(kv);
             return true;
         }
-        const enum handle_event event = handle_work(kv, WIRE_NEVER, &done);
-        if (event == HANDLE_RESULT)
-            handle_keep(kv, &done);
-        if (event == HANDLE_HUNG) {
-            handle_hung_up(kv);
+        if (!await_event(kv))
             break;
-        }
     }
     return false;
 }
@@ -89,13 +97,26 @@ enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locki
     return madkv_lock_acquire_with(kv, &leasing, lock);
 }
 
-bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
+static bool renew(struct madkv *kv, uint64_t number, int64_t *next_ms)
 {
     struct madkv_lease_status status;
-    const bool is_held =
-        madkv_lease_status(lock->kv, lock->lease, &status) && status.state == MADKV_LEASE_HELD;
-    *next_ms = !is_held ? 0 : status.valid_ms < ASK_AGAIN_MS ? status.valid_ms + 1 : ASK_AGAIN_MS;
-    return is_held;
+    wire_time due;
+    leases_allow(kv);
+    leases_allow_renewal(kv, number);
+    while ((due = leases_renewal_due(kv, number)) == 0 && await_event(kv))
+        continue;
+    if (!madkv_lease_status(kv, number, &status) || status.state != MADKV_LEASE_HELD)
+        return false;
+    const wire_time pause = wire_time_min(wire_time_max(due - client_clock(), 0), ASK_AGAIN);
+    *next_ms = wire_time_min(pause + WIRE_MS - 1, (status.valid_ms + 1) * WIRE_MS) / WIRE_MS;
+    return true;
+}
+
+bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
+{
+    *next_ms = 0;
+    HANDLE_ENTER(lock->kv, false);
+    return renew(lock->kv, lock->lease, next_ms);
 }
 
 uint64_t madkv_lock_token(const struct madkv_lock *lock)

@@ -145,7 +145,7 @@ static wire_time advance(struct renewer *self, struct renewed *one, wire_time no
     struct client_call call;
     if (one->view != NULL && __atomic_load_n(&one->view->is_dropped, __ATOMIC_SEQ_CST))
         one->cancels |= lease_release(lease, now);
-    if ((one->cancels && lease->flight != LEASE_IDLE) || now >= lease_gives_way_at(lease))
+    if (one->cancels && lease->flight != LEASE_IDLE)
         client_net_cancel(self->net, one->call);
     one->cancels = false;
     if (client_core_unfinished(client_net_core(self->net)) >= CALLS_MAX &&
@@ -155,11 +155,12 @@ static wire_time advance(struct renewer *self, struct renewed *one, wire_time no
         one->call = client_net_submit(self->net, client_clock(), &call);
         assert(one->call != 0);
     }
+    if (lease->awaits_program && !atomic_exchange(&self->awaits_program, true))
+        eventfd_write(self->changed, 1);
     one->cannot_watch &= one->told_renewed == lease->renewed;
     keep_watch(self, one, now);
     tell_change(self, one);
-    return wire_time_min(wire_time_min(lease_deadline(lease), lease_gives_way_at(lease)),
-                         tell_blocker(self, one, now));
+    return wire_time_min(lease_deadline(lease), tell_blocker(self, one, now));
 }
 
 static void remove_lease(struct renewer *self, struct renewed *one)
@@ -171,25 +172,6 @@ static void remove_lease(struct renewer *self, struct renewed *one)
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-static int partition_of(const struct renewer *self, const struct renewed *one)
-{
-    return client_core_partition(client_net_core(self->net), queue_span(&one->lease->key));
-}
-
-static void take_answer(struct renewer *self, struct renewed *one, const struct client_done *done)
-{
-    struct renewed *other;
-    lease_answer(one->lease, client_clock(), done);
-    if (done->op != WIRE_KV_CHECK || done->outcome != CLIENT_OK)
-        return;
-    TAILQ_FOREACH(other, &self->leases, link)
-    {
-        other->lease->passed += other->lease->flight != LEASE_IDLE && other->call < one->call &&
-                                partition_of(self, other) == partition_of(self, one);
-        other->due = wire_time_min(other->due, lease_gives_way_at(other->lease));
-    }
-}
-
 static void take_result(struct renewer *self, struct client_done *done)
 {
     struct renewed *one;
@@ -198,7 +180,7 @@ static void take_result(struct renewer *self, struct client_done *done)
     TAILQ_FOREACH(one, &self->leases, link)
     {
         if (done->call == one->call)
-            take_answer(self, one, done);
+            lease_answer(one->lease, client_clock(), done);
         else if (done->call != one->watch)
             continue;
         else if (done->outcome == CLIENT_OK)

@@ -40,9 +40,10 @@ struct renewed {
 };
 
 struct renewer {
-    int changed;            /* an eventfd, which the thread writes after each change and notice */
-    atomic_size_t news;     /* leases that have has_news */
-    atomic_bool has_failed; /* the thread has ended for lack of memory */
+    int changed;        /* an eventfd, which the thread writes after each change and notice */
+    atomic_size_t news; /* leases that have has_news */
+    atomic_bool awaits_program; /* a manual lease has a call to make: see leases_allow */
+    atomic_bool has_failed;     /* the thread has ended for lack of memory */
 
     pthread_mutex_t mutex;                 /* of the next three, and of all leases */
     TAILQ_HEAD(, renewed) leases;          /* owned */

@@ -16,7 +16,6 @@ enum {
 #define ONE_TRY_TIME (10 * WIRE_SECOND)  /* the time for one try, if calls have no timeout */
 #define LEAVE_TIME (250 * WIRE_MS)       /* a failure is told after the deletes, or after this */
 #define ENTRY_TTL_MAX (10 * WIRE_SECOND) /* a dead waiter delays the others no longer */
-#define GIVE_WAY_AFTER (500 * WIRE_MS)   /* a usual wait for a transaction's lock is shorter */
 #define WATCH_AFTER (100 * WIRE_MS)      /* a shorter turn is not worth a watch */
 
 static wire_time later(wire_time one, wire_time other)
@@ -325,7 +324,11 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
         self->watched = self->key;
         self->watch_from = WIRE_NEVER;
     }
-    const enum lease_step step = self->flight == LEASE_IDLE ? step_of(self, now) : LEASE_IDLE;
+    const bool may_call =
+        !self->config.is_manual || self->is_allowed || self->state >= LEASE_ENDING;
+    const enum lease_step step =
+        self->flight == LEASE_IDLE && may_call ? step_of(self, now) : LEASE_IDLE;
+    self->awaits_program = !may_call && now >= lease_call_due(self);
     if (self->state == LEASE_ENDING && (lease_is_clean(self) || now >= self->ends_by))
         self->state = self->ends_as;
     if (step == LEASE_IDLE)
@@ -335,18 +338,12 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
     call->outwaits_others = true; /* a standby goes on after a restore */
     self->flight = step;
     self->sent = now;
-    self->seen = self->passed = 0;
+    self->seen = 0;
     self->values_sent = self->values;
     return true;
 }
 
-wire_time lease_gives_way_at(const struct lease *self)
-{
-    const bool is_passed = self->flight >= LEASE_JOIN && self->passed >= WIRE_SESSION_WINDOW / 2;
-    return is_passed ? self->sent + GIVE_WAY_AFTER : WIRE_NEVER;
-}
-
-static wire_time call_due(const struct lease *self)
+wire_time lease_call_due(const struct lease *self)
 {
     if (self->flight != LEASE_IDLE || self->state == LEASE_LOST || lease_is_clean(self))
         return WIRE_NEVER;
@@ -357,14 +354,22 @@ static wire_time call_due(const struct lease *self)
     return wire_time_min(self->not_before, wire_time_min(wait_end(self), entry_due(self)));
 }
 
+bool lease_allow(struct lease *self, wire_time now)
+{
+    if (!self->config.is_manual || now < lease_call_due(self))
+        return false;
+    self->is_allowed = true;
+    return true;
+}
+
 wire_time lease_deadline(const struct lease *self)
 {
+    const wire_time due = self->awaits_program ? WIRE_NEVER : lease_call_due(self);
     if (self->state == LEASE_HELD)
-        return wire_time_min(wire_time_min(call_due(self), self->watch_from),
-                             lease_valid_until(self));
+        return wire_time_min(wire_time_min(due, self->watch_from), lease_valid_until(self));
     if (self->state == LEASE_ENDING)
-        return wire_time_min(call_due(self), self->ends_by);
-    return call_due(self);
+        return wire_time_min(due, self->ends_by);
+    return due;
 }
 
 /* --- answers to a waiter ---------------------------------------------------------------------- */
@@ -449,7 +454,7 @@ static void on_written(struct lease *self, wire_time now, const struct wire_item
     self->renewed = self->sent;
     self->version = item->version;
     self->values_written = self->values_sent;
-    self->is_in_doubt = false;
+    self->is_in_doubt = self->is_allowed = false;
     if (self->state != LEASE_WAITING)
         return;
     /* An answer that waited for an election has used up much of the TTL. */
@@ -558,6 +563,8 @@ void lease_answer(struct lease *self, wire_time now, const struct client_done *d
     const enum lease_step step = self->flight;
     assert(step != LEASE_IDLE);
     self->flight = LEASE_IDLE;
+    if (done->outcome == CLIENT_OK && step != LEASE_RENEW)
+        self->is_allowed = false;
     check_validity(self, now);
     if (done->outcome != CLIENT_OK)
         on_failure(self, now, step, done);

@@ -32,6 +32,7 @@ struct lease_config {
     struct span value; /* its value; copied. Of a lock: the holder's name, without random text */
     bool is_lock;      /* the lease waits until the key is absent */
     bool is_claim;     /* of a lease that is no lock: it fails unless the key is absent */
+    bool is_manual;    /* until it ends, each of its calls waits for lease_allow */
     wire_time ttl;     /* TTL of the key, in whole milliseconds */
     wire_time wait;    /* time limit for getting the key; WIRE_NEVER: none; 0: one try */
     wire_time timeout; /* time limit of each call until then; 0: none */
@@ -60,7 +61,7 @@ enum lease_step {
     LEASE_LEAVE,  /* delete the entry */
 };
 
-/* The owner may read any field, and counts `passed`. The first group holds what users see. */
+/* The owner may read any field. The first group holds what users see. */
 struct lease {
     enum lease_state state;      /* the lease's place in the diagram above */
     struct queue_key key;        /* the key, as configured */
@@ -81,7 +82,8 @@ struct lease {
     enum lease_step next;       /* of WAITING: the next call; IDLE: it sleeps */
     enum lease_step flight;     /* the call in flight */
     wire_time sent;             /* when that call began */
-    unsigned passed;            /* later writes of its session that have ended before it */
+    bool is_allowed;            /* lease_allow has allowed a call that has not succeeded yet */
+    bool awaits_program;        /* a call is due, and is not allowed */
     wire_time not_before;       /* the earliest time of the next call; a waiter wakes then */
     wire_time renewed;          /* when the last write that set the key's TTL was sent */
     uint64_t version;           /* the version that the key got from that write */
@@ -111,9 +113,11 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
                    struct client_call *call);
 /* Returns when lease_advance is due, unless an event comes first. */
 wire_time lease_deadline(const struct lease *self);
-/* Returns when the owner is to cancel the call in flight. A write that waits for a transaction's lock
- * would else stop its session's window, and so the renewals of other leases. */
-wire_time lease_gives_way_at(const struct lease *self);
+/* Returns when the next call is due; WIRE_NEVER: one is in flight, or none follows. */
+wire_time lease_call_due(const struct lease *self);
+/* The program lives, so a manual lease may make the call that is due, until that succeeds. Returns
+ * false if none is due. */
+bool lease_allow(struct lease *self, wire_time now);
 /* The call in flight has ended. */
 void lease_answer(struct lease *self, wire_time now, const struct client_done *done);
 /* The watched key has that version, or is absent. */

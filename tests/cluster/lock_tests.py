@@ -426,6 +426,19 @@ def test_released_and_new_clients_exclude_each_other(place, release):
         judge_workers(paths, dict(line.split() for line in client(flags, "scan").succeeded().splitlines()))
 
 
+@pytest.mark.parametrize("kind", ("lock", "lease"))
+def test_program_that_hangs_loses_its_key_if_renewal_is_manual(_place, kind):
+    program = os.path.join(local.build_directory(), "tests", "unit", "client", "hanging-client")
+    with service_flags() as flags, running([program, flags[1], kind], {"MADKV_RENEWAL": "Manual"},
+                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as hanging:
+        require(hanging.stdout.readline().strip() == b"hangs", "it lost the key while it worked")
+        client(flags, "lock", kind, "--", "true").ended_with(EXIT_OK)
+        hanging.stdin.close()
+        require(hanging.wait(END_TIMEOUT_S) == EXIT_OK, "it did not learn of the loss")
+        execute([local.program_path("madkv-client"), *flags, "get", kind], env={"MADKV_RENEWAL": "by hand"}).refused(
+            EXIT_USAGE, "given 'by hand', expected manual or automatic")
+
+
 def test_each_failed_allocation_is_an_error(place):
     """In calls, scans, watches and locks."""
     with place.cluster(1, 2, 1) as cluster:

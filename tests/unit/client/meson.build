@@ -12,3 +12,4 @@ test('unit-client', unit_client, depends: madkv_client_exe, timeout: 180, suite:
      env: {'MADKV_CLIENT': madkv_client_exe.full_path()})
 executable('starved-client', 'starved.c', dependencies: client_dep,
            link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc')
+executable('hanging-client', 'hanging.c', dependencies: client_dep)
