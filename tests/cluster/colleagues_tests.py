@@ -231,3 +231,26 @@ def test_secret_goes_to_no_second_cluster_and_back_only_on_request(place: Place)
         machines.apply("b", 1, "b")
         require("would open this one, too" in machines.run("keys", before, status=EXIT_FAILED), "no reason")
         machines.shell("b", f"test ! -e {place.path('disk')}/backer.keys/cluster.key")
+
+
+@in_own_network
+def test_rehearsal_gets_the_data_of_a_living_cluster_but_not_its_secret(place: Place) -> None:
+    """A copy of the keys finds that cluster by its own note, and a directory of 0.4.0 by the state file beside it."""
+    with Machines(place, "ab") as machines:
+        def flags(host, directory):
+            return ["--manager_addrs", machines.manager_addrs(host), "--key_file", place.path(f"{directory}/admin.key")]
+        machines.apply("a", 1, "a")
+        run("madkv-client", [*flags("a", "keys"), "put", "k", "v"]).succeeded()
+        run("madkv-admin", ["backup", place.path("saved"), *flags("a", "keys")]).ended_with(EXIT_OK)
+        shutil.copytree(place.path("keys"), place.path("far/keys"))
+        os.remove(place.path("keys/managers"))
+        for file in ("far/rehearsal.hosts", "rehearsal.hosts"):
+            machines.file = place.path(file)
+            machines.describe("b", 1, "b")
+            said = machines.run("apply", "--yes", "--found", status=EXIT_FAILED)
+            require("`keys = rehearsal-keys`" in said, said)
+        machines.shell("b", f"test ! -e {place.path('disk')}/backer.keys/cluster.key")
+        machines.settings += "keys = rehearsal-keys\n"
+        machines.apply("b", 1, "b")
+        run("madkv-admin", ["restore", place.path("saved"), *flags("b", "rehearsal-keys")]).ended_with(EXIT_OK)
+        require(run("madkv-client", [*flags("b", "rehearsal-keys"), "get", "k"]).succeeded() == "v\n", "no data")

@@ -1,5 +1,6 @@
 """Runs `madkv-admin keys` on the operator's machine. That program and the managers decide what changes."""
 
+import contextlib
 import json
 import os
 import re
@@ -12,16 +13,21 @@ from facts import Failure
 from lab import cluster as lab
 
 EXIT_COPY_NEEDED = 5   # of `keys sync`: a node follows only its file
+MANAGERS_FILE = "managers"   # in a directory of keys: where the managers of its cluster were last
 
 
 class ManagersSilent(Failure):
     """The managers did not answer, or did not take the directory's cluster.key."""
 
 
+def _run_keys(*words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, env={**os.environ, "MADKV_MANAGER_ADDRS": ""})
+
+
 def admin_keys(*words: str, also_good: int = 0) -> str:
     """Returns what the program prints, and passes its warnings on."""
-    done = subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, env={**os.environ, "MADKV_MANAGER_ADDRS": ""})
+    done = _run_keys(*words)
     lines = [line.partition(": ")[2] for line in done.stderr.strip().splitlines()]
     if done.returncode not in (0, also_good):
         reason, is_silent, _ = "; ".join(lines).partition("; nothing was changed. To do without the managers")
@@ -56,6 +62,24 @@ def cluster_of(directory: str) -> str:
     """The cluster whose managers have the directory's list of clients, or ""."""
     found = re.search(r"(?:^|[\r\n\ufeff])[ \t]*#!version\s+(\S+)", agent.read(f"{directory}/clients"))
     return found[1] if found else ""
+
+
+def note_managers(directory: str, manager_addrs: str) -> None:
+    """Lets each copy of the directory lead to its cluster. The directory may be read-only."""
+    path = os.path.join(directory, MANAGERS_FILE)
+    with contextlib.suppress(OSError):
+        if agent.read(path).strip() != manager_addrs:
+            agent.replace(path, manager_addrs + "\n")
+
+
+def living_managers(directory: str, candidates: list[str]) -> str:
+    """Returns the addresses of managers that answer to the directory's cluster.key, or ""."""
+    noted = agent.read(os.path.join(directory, MANAGERS_FILE)).strip()
+    for manager_addrs in dict.fromkeys(filter(None, [noted, *candidates])):
+        done = _run_keys("list", directory, "--manager_addrs", manager_addrs)
+        if done.returncode == 0 and "may not be the cluster's" not in done.stderr:
+            return manager_addrs
+    return ""
 
 
 def sync(directory: str, manager_addrs: str, before: str, *more: str) -> str:

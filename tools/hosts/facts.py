@@ -43,6 +43,7 @@ class Goal:
     keys_line: int = 0               # where the file says `keys = ...`; 0: it does not
     keys_cluster: str = ""           # whose managers have the list of the operator's directory
     key_changes: str = ""            # what a copy of that directory changes, by the clients' names
+    keys_managers: str = ""          # before a new cluster is founded: managers that answer to that directory's secret
 
 
 @dataclasses.dataclass

@@ -173,6 +173,7 @@ def command_apply(call: Call) -> int:
         view = driver.converge(view, consent.announce)
         consent.pass_over(consent.ahead)
         is_logged = site.log_first_keys(view.places, lease.hold)
+        site.note_managers(view.places)
     say(f"{'Done' if consent.taken else 'Nothing to do'}: the cluster is as {call.hosts.path} says, and healthy.")
     if is_logged:
         say("The managers keep the list of clients from now on.")

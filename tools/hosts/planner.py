@@ -230,6 +230,10 @@ class Beginning(Situation):
         if self.goal.keys_cluster and not self.goal.founds_anew:
             raise self.refuse_keys(f"the directory of keys is that of cluster {self.goal.keys_cluster}, whose keys "
                                    "would open the new one, too; name a new directory in a line `keys = ...`")
+        if self.goal.keys_managers:
+            raise self.refuse_keys(f"the cluster at {self.goal.keys_managers} still runs with this directory of keys; "
+                                   "to rehearse a restore, get new keys by a line such as `keys = rehearsal-keys`; to "
+                                   "replace that cluster, stop it first")
         mode = NONE if self.goal.keys is None else REQUIRED
         if self.lack_keys(self.wanted_logins(), mode):   # a host's newer list may change the directory's
             return Step(Kind.COPY_KEYS, logins=self.wanted_logins(), detail=mode)

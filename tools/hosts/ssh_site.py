@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import dataclasses
+import functools
 import json
 import os
 import shlex
@@ -99,7 +100,21 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
                     self.purpose.changes, f"{command_text('apply')} {shlex.quote(path)}", self.purpose.founds_anew,
                     self.purpose.rebuilds, hosts.lines.get("keys", 0),
                     credentials.cluster_of(hosts.keys) if hosts.keys else "",
-                    self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "")
+                    self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "",
+                    self._keys_managers if self.purpose.founds_anew and self._was_empty else "")
+
+    @functools.cached_property
+    def _keys_managers(self) -> str:
+        directory = self.hosts.keys
+        if not directory or not (owner := credentials.cluster_of(directory)):
+            return ""
+        known = [addresses(state.places, managers_of(state.places)) for path in (self.hosts.path, directory)
+                 for state in state_file.load_all(os.path.dirname(os.path.abspath(path))) if state.identity == owner]
+        return credentials.living_managers(directory, [*known, os.environ.get("MADKV_MANAGER_ADDRS", "")])
+
+    def note_managers(self, places: Places) -> None:
+        if self.hosts.keys and credentials.cluster_of(self.hosts.keys) == self.state.identity:
+            credentials.note_managers(self.hosts.keys, self._manager_addrs(places))
 
     def _changes_by(self, keys: Keys, known: Places) -> str:
         assert self.hosts.keys is not None

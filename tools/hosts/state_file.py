@@ -4,7 +4,9 @@ It is a cache: the managers know better, and so do the nodes' directories (disks
 be found: it names hosts that have left the file, and keeps the file from founding a second cluster.
 """
 
+import contextlib
 import dataclasses
+import glob
 import json
 import os
 from typing import Any
@@ -46,6 +48,15 @@ def load(hosts_path: str) -> State:
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise Failure(f"{path_of(hosts_path)} cannot be read ({error}); remove it, and run `start` with a file of "
                       "hosts that describes the cluster as it is") from error
+
+
+def load_all(folder: str) -> list[State]:
+    """Returns the readable states of all files of hosts in that folder."""
+    states = []
+    for path in sorted(glob.glob(path_of(os.path.join(glob.escape(folder), "*")))):
+        with contextlib.suppress(Failure):
+            states.append(load(os.path.splitext(path)[0]))
+    return states
 
 
 def save(hosts_path: str, state: State) -> None:
