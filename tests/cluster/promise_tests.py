@@ -1,0 +1,54 @@
+"""A release's own tests of the library, the Python package and the command line pass with this tree's build.
+
+The release is the newest one, or the commit that MADKV_RELEASE names, from 744dade on.
+"""
+
+import os
+import re
+import shutil
+import sys
+
+import releases
+from lab import cluster as local
+from lab.checks import require
+from lab.processes import execute, write
+
+RELEASE = os.environ.get("MADKV_RELEASE") or releases.NEWEST
+MODULES = "bytes calls client command dump library lock mirror python python_crowd range shell watch".split()
+C_FILES = "client/library_test client/fork_test client/program_test client/fake client/world support/test".split()
+# The released tests that may fail, and why.
+MAY_DIFFER = {
+    "test_wheel_installs_from_a_git_url_and_runs_outside_the_tree": "It builds the release's own source.",
+}
+
+
+def test_released_tests_of_python_and_the_command_line_pass(place):
+    """Those that run still older releases skip themselves, since the unpacked tree has no history."""
+    releases.unpack_source(RELEASE, tree := place.path("tree"))
+    shutil.rmtree(f"{tree}/client/madkv")
+    shutil.copytree(f"{local.ROOT}/client/madkv", f"{tree}/client/madkv")
+    os.mkdir(f"{tree}/.build")
+    os.symlink(local.build_directory(), f"{tree}/.build/rel")
+    write(f"{tree}/tools/build", "#!/bin/sh\n")
+    files = filter(os.path.exists, (f"{tree}/tests/cluster/{name}_tests.py" for name in MODULES))
+    done = execute([sys.executable, f"{tree}/tests/run", "-n2", "-k", f"not ({' or '.join(MAY_DIFFER)})", *files],
+                   joined=True, env={"MADKV_BUILD": "rel", "MADKV_NIGHTLY": "", "GIT_DIR": f"{tree}/.git"})
+    print(done.stdout)
+    passed = re.search(r"^(\d+) passed, 0 failed", done.stdout, re.MULTILINE)
+    require(done.status == 0 and passed and int(passed[1]) > 50, "a released test failed, or too few ran")
+
+
+def test_released_tests_of_the_c_library_pass(place):
+    """They get madkv.h and their fake servers from the release, and each function of madkv.h from this tree."""
+    old, new = local.build_directory(releases.programs(RELEASE)), f"{local.build_directory()}/client"
+    flags = execute("pkg-config --cflags --libs check libzmq libsodium libxxhash".split()).succeeded().split()
+    execute(["cc", "-D_GNU_SOURCE", f"-I{old}.source", f"-I{old}", "-o", program := place.path("unit-client"),
+             *(f"{old}.source/tests/unit/{name}.c" for name in C_FILES), f"{new}/libmadkv.so",
+             f"{old}/client/libclient.a", f"{old}/client/libclient_core.a", f"{old}/wire/libwire.a", *flags]).succeeded()
+    require(" T madkv_" not in execute(["nm", program]).succeeded(), "it has the release's own library")
+    said = execute([program], joined=True, env={"LD_LIBRARY_PATH": new, "MADKV_CLIENT": f"{new}/madkv-client",
+                                                "CK_VERBOSITY": "verbose"}).stdout
+    print(said)
+    results = re.findall(r":([PFE]):[^:]*:(test_\w+):", said)
+    failed = {name for result, name in results if result != "P"} - set(MAY_DIFFER)
+    require(len(results) > 20 and not failed, f"of {len(results)} released tests, these failed: {sorted(failed)}")
