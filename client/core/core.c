@@ -48,31 +48,6 @@ void client_out_free(struct client_out *out)
     *out = (struct client_out){0};
 }
 
-struct client_effect *core_effect(struct client_core *core, enum client_effect_kind kind)
-{
-    struct client_out *out = core->out;
-    if (out->count == out->capacity) {
-        out->capacity = out->capacity == 0 ? 16 : out->capacity * 2;
-        out->effects = wire_realloc(out->effects, out->capacity * sizeof *out->effects);
-    }
-    struct client_effect *effect = &out->effects[out->count++];
-    *effect = (struct client_effect){.kind = kind};
-    return effect;
-}
-
-/* --- pauses ------------------------------------------------------------------------------------
- */
-
-wire_time core_pause(struct client_core *core, uint32_t pauses)
-{
-    wire_time pause = core->backoff_min;
-    for (uint32_t i = 0; i < pauses && pause < core->backoff_max; i++)
-        pause *= 2;
-    if (pause > core->backoff_max)
-        pause = core->backoff_max;
-    return pause / 2 + (wire_time)wire_random_below(&core->random, (uint64_t)(pause / 2) + 1);
-}
-
 /* --- lifetime --------------------------------------------------------------------------------- */
 
 static wire_time or_default(wire_time given, wire_time otherwise)
@@ -85,11 +60,12 @@ struct client_core *client_core_new(const struct client_core_config *config)
 {
     assert((config->manager_count == 0) != (config->server_count == 0));
     struct client_core *core = wire_calloc(1, sizeof *core);
-    core->random.state = config->seed;
-    core->try_timeout = or_default(config->try_timeout, CLIENT_TRY_TIMEOUT);
-    core->try_timeout_max = wire_time_max(config->try_timeout_max, core->try_timeout);
-    core->backoff_min = or_default(config->backoff_min, CLIENT_BACKOFF_MIN);
-    core->backoff_max = or_default(config->backoff_max, CLIENT_BACKOFF_MAX);
+    core->paths.random.state = config->seed;
+    core->paths.try_timeout = or_default(config->try_timeout, CLIENT_TRY_TIMEOUT);
+    core->paths.try_timeout_max = wire_time_max(config->try_timeout_max, core->paths.try_timeout);
+    core->paths.backoff_min = or_default(config->backoff_min, CLIENT_BACKOFF_MIN);
+    core->paths.backoff_max = or_default(config->backoff_max, CLIENT_BACKOFF_MAX);
+    core->paths.counters = &core->counters;
     core->fixed = config->manager_count == 0;
     core->hedges_at_once = config->hedges_at_once;
     core->window = config->window != 0 ? config->window : WIRE_SESSION_WINDOW;
@@ -200,7 +176,7 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
     if (call->request != NULL)
         session_release(core, call->request);
     if (outcome == CLIENT_FAILED)
-        order_recall_later(core, call);
+        session_recall_later(core, call);
     struct call *next = order_remove(call);
     call_free(core, call);
     if (next != NULL)
@@ -209,7 +185,7 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
 
 void call_fail_with(struct client_core *core, struct call *call, enum client_reason reason, struct buf *sentence)
 {
-    bool maybe = call->request != NULL && request_maybe_proposed(call->request);
+    bool maybe = call->request != NULL && sends_may_apply(&call->request->sends);
     call_end(core, call, maybe ? CLIENT_UNKNOWN : CLIENT_FAILED, reason, &(struct client_done){.result = sentence});
 }
 
@@ -228,7 +204,7 @@ static void call_time_out(struct client_core *core, struct call *call)
 {
     const struct group *group =
         call->request == NULL ? NULL : group_find(core, call->request->group);
-    bool is_full = group != NULL && group->trouble == CLIENT_TROUBLE_FULL;
+    bool is_full = group != NULL && group->path.trouble == CLIENT_TROUBLE_FULL;
     call_fail_with(core, call, is_full ? CLIENT_REASON_NO_ROOM : CLIENT_REASON_TIMEOUT,
                    is_astray(core) ? home_explain(core) : NULL);
 }
@@ -276,6 +252,7 @@ void core_finish(struct client_core *core)
     if (!core->closed) {
         refresh_advance(core);
         shape_advance(core);
+        seats_advance(core);
         if (!core->fixed)
             group_pump(core, &core->managers);
         for (uint32_t i = 0; i < core->server_groups; i++)
@@ -347,36 +324,8 @@ static bool is_reply_of(const struct client_core *core, const struct group *grou
     if (sender->group != (core->fixed ? core->fixed_partition : group->id))
         return false;
     /* Managers speak without a cluster id until it is founded. */
-    return group == &core->managers || home_addressee(core) == 0 || sender->cluster == 0 ||
-           sender->cluster == home_addressee(core);
-}
-
-static void receive_reply(struct client_core *core, struct group *group, wire_replica sender,
-                          struct wire_message *message)
-{
-    wire_replica from = detour_receive(core, group, sender, message);
-    group_hear(group, from);
-    if (message->reply.tag == REQUEST_PING_TAG)
-        return;
-    if (message->reply.tag == REQUEST_LEADER_TAG) {
-        leader_learn(core, group, from, message);
-        return;
-    }
-    leader_heard(core, group, from, message);
-    turn_heard(core, group, from, (enum wire_status)message->reply.status);
-    struct request *request = request_find(core, message->reply.tag);
-    if (message->reply.status == WIRE_STATUS_OK)
-        group_time_result(core, group, request, request_tag_serial(message->reply.tag));
-    if (request == NULL || request->group != group->id) {
-        core->counters.duplicates++;
-    } else if (!order_take_reply(core, request, &message->reply)) {
-        bool last = request->state == REQUEST_FLIGHT &&
-                    request_tag_serial(message->reply.tag) == request->last_serial;
-        bool is_of_copy = request_tag_serial(message->reply.tag) > request->last_serial;
-        if (is_of_copy)
-            leader_learn(core, group, from, message);
-        reply_handle(core, request, from, last, message);
-    }
+    return group == &core->managers || core_addressee(core) == 0 || sender->cluster == 0 ||
+           sender->cluster == core_addressee(core);
 }
 
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
@@ -387,15 +336,13 @@ void client_core_receive(struct client_core *core, wire_time now, struct client_
     if (group == &core->managers && message->type == WIRE_MESSAGE_STATUS &&
         message->sender.group == WIRE_GROUP_MANAGERS) {
         seats_learn(core, from.replica, message);
-    } else if (group == NULL || from.replica >= group->replica_count ||
+    } else if (group == NULL || from.replica >= group->path.replica_count ||
                !is_reply_of(core, group, message)) {
         core->counters.strangers++;
     } else if (group == &core->managers) {
-        struct wire_message translated = seats_translate(core, from.replica, message);
-        receive_reply(core, group, from.replica, &translated);
+        reply_receive(core, group, from.replica, seats_hear_reply(core, from.replica, message), message);
     } else if (!refresh_hear(core, from, message)) {
-        struct wire_message copy = *message;
-        receive_reply(core, group, from.replica, &copy);
+        reply_receive(core, group, from.replica, message->reply.leader, message);
     }
     if (from.group != WIRE_GROUP_MANAGERS)
         home_hear_server(core, &message->sender);
@@ -422,10 +369,8 @@ void client_core_note_progress(struct client_core *core, wire_time now, struct c
 {
     core_begin(core, now, out);
     struct group *group = group_find(core, endpoint.group);
-    if (group != NULL) {
-        detour_hear(core, group, endpoint.replica);
-        group_note_progress(core, group, endpoint.replica == group->detour.relay ? group->detour.leader : endpoint.replica);
-    }
+    if (group != NULL)
+        group_note_progress(core, group, endpoint.replica);
     core_finish(core);
 }
 
@@ -435,7 +380,7 @@ void client_core_lost(struct client_core *core, wire_time now, struct client_end
     core_begin(core, now, out);
     struct group *group = group_find(core, endpoint.group);
     if (group != NULL)
-        detour_lose(core, group, endpoint.replica);
+        group_resend(core, group, path_lose(&group->path, endpoint.replica));
     refresh_alert(core);
     core_finish(core);
 }
@@ -445,17 +390,14 @@ void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
 {
     core_begin(core, now, out);
     struct request *request = request_find(core, tag);
-    bool is_last = request != NULL && request_tag_serial(tag) == request->last_serial;
+    bool is_last = request != NULL && request_tag_serial(tag) == request->sends.last;
+    if (request != NULL)
+        sends_note_unsent(&request->sends, request_tag_serial(tag));
     if (is_last && request->state == REQUEST_AHEAD)
         request_hold(core, request);
     if (is_last && request->state == REQUEST_FLIGHT) {
         core->counters.unsent++;
-        struct group *group = group_find(core, request->group);
-        if (!group_shun(core, group, request, false)) {
-            group_retreat(core, group, request->epoch, WIRE_NO_REPLICA,
-                          CLIENT_TROUBLE_UNREACHABLE);
-            request_enqueue(core, request);
-        }
+        request_retry(core, request, WIRE_NO_REPLICA, CLIENT_TROUBLE_UNREACHABLE);
         if (request->purpose == REQUEST_FOR_CALL)
             shape_reroute(core, request->call);
     }
@@ -514,14 +456,14 @@ const char *client_core_address(const struct client_core *core, struct client_en
             endpoint.replica < core->list.count && (core->fixed ? endpoint.group == 0 : true);
         return fits ? core->list.places[endpoint.replica].address : NULL;
     }
-    if (endpoint.group >= core->server_groups || endpoint.replica >= core->servers[endpoint.group]->replica_count)
+    if (endpoint.group >= core->server_groups || endpoint.replica >= core->servers[endpoint.group]->path.replica_count)
         return NULL;
     return wire_shape_address(&core->shape, endpoint.group, endpoint.replica);
 }
 
 bool client_core_is_former(const struct client_core *core, struct client_endpoint endpoint)
 {
-    return endpoint.group == WIRE_GROUP_MANAGERS && (core->managers.skipped >> endpoint.replica & 1) != 0;
+    return endpoint.group == WIRE_GROUP_MANAGERS && (core->managers.path.skipped >> endpoint.replica & 1) != 0;
 }
 
 size_t client_core_unfinished(const struct client_core *core)
@@ -532,7 +474,7 @@ size_t client_core_unfinished(const struct client_core *core)
 wire_time client_core_try_timeout(struct client_core *core, uint32_t id)
 {
     const struct group *group = group_find(core, id);
-    return group == NULL ? core->try_timeout : group->try_timeout;
+    return group == NULL ? core->paths.try_timeout : group->path.try_timeout;
 }
 
 const struct wire_map *client_core_map(const struct client_core *core)
@@ -567,10 +509,10 @@ static bool is_busy(const struct group *group)
 
 static void take_older(struct client_health *health, const struct group *group)
 {
-    if (group->trouble == CLIENT_TROUBLE_NONE || !is_busy(group) ||
-        (health->trouble != CLIENT_TROUBLE_NONE && health->since <= group->trouble_since))
+    if (group->path.trouble == CLIENT_TROUBLE_NONE || !is_busy(group) ||
+        (health->trouble != CLIENT_TROUBLE_NONE && health->since <= group->path.trouble_since))
         return;
-    *health = (struct client_health){group->trouble, group->id, group->trouble_since};
+    *health = (struct client_health){group->path.trouble, group->id, group->path.trouble_since};
 }
 
 struct client_health client_core_health(const struct client_core *core)
@@ -586,4 +528,21 @@ struct client_health client_core_health(const struct client_core *core)
     for (uint32_t i = 0; i < core->server_groups; i++)
         take_older(&health, core->servers[i]);
     return health;
+}
+
+bool client_core_find_detour(const struct client_core *core, wire_time now, struct client_detour *found)
+{
+    for (uint32_t i = 0; i <= core->server_groups; i++) {
+        bool is_partition = i < core->server_groups;
+        const struct group *group = is_partition ? core->servers[i] : &core->managers;
+        const struct path *path = &group->path;
+        if (!path_has_working_relay(path, now))
+            continue;
+        *found = (struct client_detour){.group = group->id,
+                                        .leader = path->leader_number,
+                                        .relay = is_partition ? path->relay : core->list.places[path->relay].number,
+                                        .since = path->replicas[path->leader].owed_since};
+        return true;
+    }
+    return false;
 }

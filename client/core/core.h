@@ -9,26 +9,14 @@
  *
  *   - Writes go under a session (Ongaro's thesis, 6.3): (session, number) stays the same over all
  *     sends of one write, so it is applied at most once. Reads have no session.
- *   - A send is *resolved* by an answer that says it was not proposed (NOT_LEADER, BUSY, FULL) or
- * by the transport, which could not take it (client_core_unsent). Any other end of it (time-out,
- *     connection lost, IN_DOUBT) leaves the write *in doubt* for good: it may have been proposed,
- * or may yet be, whatever becomes of later sends. Only what was never in doubt may fail as
- *     "definitely not applied" or go out again under another session.
+ *   - A write that was sent is *in doubt* until evidence shows that it cannot take effect (sends.h). Only a write that
+ *     is not in doubt may fail as "not applied", or go out again under another session.
  *   - A partition whose slots have moved remembers its WRONG_GROUP like any answer. So that ends the doubt: the write was not applied there
  *     and never will be, and goes to the key's new owner under a new number. It never goes there before that answer.
  *   - This relies on the transport delivering a send at most once, as TCP does. A simulator that
  *     doubles or resends messages must do so to answers only.
- *   - Redirects cannot loop: a leader hint is followed at once only if its ballot is newer than
- * every ballot seen of that group, and at most CLIENT_HOPS_MAX times in a row. All else waits, with
- *     jittered exponential back-off, and takes the next replica in turn; a hint that repeats the
- *     newest ballot is worth a visit after such a pause, between two replicas in turn, so that a
- * leader that was not ready yet is soon asked again and still every replica has its turn.
- *   - While a leader is silent other replicas are asked who leads, now and then: one question, however many calls
- *     wait. All of them move to a newer leader at once, and to nobody else: if the others name the silent one, it
- *     is tried again.
- *   - Where every replica answers reads, they take turns: one that refuses a read or is silent rests for a while, the
- *     longer the longer it is silent, and the read is soon asked elsewhere. Only if all rest do reads go where writes
- *     go. Of a chain the map says so, of other groups the last answer to a read.
+ *   - All requests to a group share one path (path.h), which finds the leader, backs off, goes round a cut link, and
+ *     spreads reads. Of a chain the map says that all replicas answer reads, of other groups the last answer to a read.
  *   - The client stays with its first cluster (home.h), and asks a server now and then whether the topology has changed.
  *   - Calls of one client on the same key take effect and end in the order submitted (core_order.c), but for
  *     those that are said to be unordered.

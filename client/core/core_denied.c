@@ -38,7 +38,7 @@ static void fail(struct client_core *core, struct request *request, struct span 
 void denied_request(struct client_core *core, struct group *group, struct request *request,
                     struct span why)
 {
-    group_well(group);
+    path_recover(&group->path);
     if (request->purpose != REQUEST_FOR_OPEN) {
         fail(core, request, why);
         return;

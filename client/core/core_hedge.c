@@ -27,7 +27,7 @@ static wire_time delay(const struct client_core *core, const struct group *group
 static bool hedges(const struct client_core *core, const struct group *group)
 {
     return core->shape.map.protocol == WIRE_PROTOCOL_QUEPAXA && group != &core->managers &&
-           group->replica_count > 1;
+           group->path.replica_count > 1;
 }
 
 /* The client sends no copies while replicas refuse connections, and marks its ordinary sends instead
@@ -35,11 +35,13 @@ static bool hedges(const struct client_core *core, const struct group *group)
 wire_time hedge_deadline(const struct client_core *core, const struct group *group)
 {
     const struct request *oldest = TAILQ_FIRST(&group->flight);
-    if (oldest == NULL || !hedges(core, group) || group->trouble == CLIENT_TROUBLE_UNREACHABLE)
+    if (oldest == NULL || !hedges(core, group) || group->path.trouble == CLIENT_TROUBLE_UNREACHABLE)
         return WIRE_NEVER;
-    wire_time first = wire_time_max(oldest->sent, group->heard) + delay(core, group);
+    wire_time first =
+        wire_time_max(oldest->sent, group->path.replicas[group->path.target].answered) +
+        delay(core, group);
     wire_time gap = 2 * delay(core, group);
-    if (oldest->copies + 1 >= group->replica_count)
+    if (oldest->copies + 1 >= group->path.replica_count)
         gap = wire_time_max(gap, GAP_MAX);
     return oldest->copies == 0 ? first : wire_time_max(first, oldest->copied_at + gap);
 }
@@ -49,20 +51,9 @@ static bool may_copy(const struct client_core *core, const struct group *group,
 {
     if (request_sending_time(request) > 0)
         return false;
-    return request->kind != WIRE_CALL_WRITE || request->in_doubt ||
+    return request->kind != WIRE_CALL_WRITE || request_is_in_doubt(request) ||
            (session_is_current(group, request) &&
             core->now - group->sessions[request->may_wait].seen < IDLE_AFTER);
-}
-
-static struct wire_message *send_empty_command(struct client_core *core, const struct group *group,
-                                               wire_replica to)
-{
-    uint8_t *nothing;
-    struct wire_message *message = group_message(core, group, to);
-    message->request.tag = REQUEST_LEADER_TAG;
-    message->request.kind = WIRE_CALL_CLOSE;
-    message->payload = buf_new(0, &nothing);
-    return message;
 }
 
 void hedge_send(struct client_core *core, struct group *group)
@@ -70,36 +61,34 @@ void hedge_send(struct client_core *core, struct group *group)
     if (core->now < hedge_deadline(core, group))
         return;
     struct request *request = TAILQ_FIRST(&group->flight);
-    assert(group->replica_count > 1);
-    uint32_t others = group->replica_count - 1u;
-    bool is_first = group->unanswered_since == 0 || group->unanswered_by != request->to;
-    if (is_first) {
-        group->unanswered_since = core->now;
-        group->unanswered_by = request->to;
-        detour_expect_answer(core, group, request->to);
-    }
+    struct path *path = &group->path;
+    assert(path->replica_count > 1);
+    uint32_t others = path->replica_count - 1u;
+    bool is_first = path_probe(path, core->now, request->to);
     bool is_copied = may_copy(core, group, request);
     if (is_first || request->copies >= others) /* where answers are slow, a send gets few copies */
-        leader_send_question(core, group, request->to, (struct wire_ballot){0});
-    if (!is_copied && request->copies == 0)
-        leader_ask_next(core, group); /* the empty command ends before its proposer leads */
-    bool is_urgent =
-        core->hedges_at_once ||
-        (core->now - group->unanswered_since >= CLIENT_URGENT_AFTER && !detour_is_searching(group));
-    uint32_t to = (request->to + 1u + request->copies++ % others) % group->replica_count;
-    struct wire_message *hedge = is_copied ? request_copy(core, group, request, (wire_replica)to)
-                                           : send_empty_command(core, group, (wire_replica)to);
-    hedge->request.kind |= WIRE_CALL_HEDGED | (is_urgent ? WIRE_CALL_URGENT : 0);
+        group_ask_who_leads(core, group, (struct path_question){.to = request->to});
+    if (!is_copied && request->copies == 0) /* the empty command ends before its proposer leads */
+        group_ask_who_leads(core, group, path_next_question(path, core->now, false));
+    bool is_urgent = core->hedges_at_once ||
+                     (core->now - path->replicas[request->to].probed_since >= CLIENT_URGENT_AFTER &&
+                      !path_is_searching(path));
+    uint32_t to = (request->to + 1u + request->copies++ % others) % path->replica_count;
+    struct wire_request_body *hedge =
+        is_copied ? session_send(core, request, (wire_replica)to, true)
+                  : group_send_empty(core, group, (wire_replica)to, WIRE_CALL_CLOSE);
+    if (!is_copied)
+        hedge->tag = REQUEST_LEADER_TAG;
+    hedge->kind |= WIRE_CALL_HEDGED | (is_urgent ? WIRE_CALL_URGENT : 0);
     request->copied_at = core->now;
-    request->in_doubt |= is_copied && request_changes(request);
     core->counters.hedges++;
 }
 
 uint8_t hedge_mark(const struct client_core *core, const struct group *group,
                    const struct request *request)
 {
-    bool lacks_leader =
-        group->trouble == CLIENT_TROUBLE_UNREACHABLE || group->trouble == CLIENT_TROUBLE_NO_LEADER;
+    bool lacks_leader = group->path.trouble == CLIENT_TROUBLE_UNREACHABLE ||
+                        group->path.trouble == CLIENT_TROUBLE_NO_LEADER;
     return lacks_leader && request->watch == NULL && hedges(core, group) ? WIRE_CALL_HEDGED : 0;
 }
 

@@ -28,13 +28,7 @@ void home_enter(struct client_core *core, uint64_t cluster)
         return;
     client_managers_start_over(&core->list);
     seats_fit_group(core);
-    core->managers.ballot = core->managers.served = (struct wire_ballot){0};
-    detour_reset(&core->managers, WIRE_NO_REPLICA);
-}
-
-uint64_t home_addressee(const struct client_core *core)
-{
-    return core->fixed ? client_home_cluster(&core->home) : core->shape.map.cluster;
+    path_reset(&core->managers.path);
 }
 
 /* --- another cluster -------------------------------------------------------------------------- */
@@ -51,7 +45,7 @@ static bool may_fail(const struct call *call)
 {
     const struct request *request = call->request;
     return !call->outwaits_others && call->earlier == NULL &&
-           (request == NULL || request->in_doubt || !request_maybe_proposed(request));
+           (request == NULL || request_is_in_doubt(request) || !sends_may_apply(&request->sends));
 }
 
 void home_meet(struct client_core *core, uint64_t cluster)
@@ -122,7 +116,7 @@ bool home_is_left_over(const struct client_core *core, uint32_t group,
 
 bool home_is_meant(const struct client_core *core, uint32_t group, const struct wire_sender *sender)
 {
-    uint64_t cluster = home_addressee(core);
+    uint64_t cluster = core_addressee(core);
     if (core->fixed) /* the user chose the partition: its refusal is final */
         return cluster == 0 || sender->cluster == cluster;
     return sender->group == group && (group == WIRE_GROUP_MANAGERS || sender->cluster == cluster);
@@ -145,7 +139,8 @@ bool client_core_awaits_write(struct client_core *core, struct client_endpoint e
 {
     const struct group *group = group_find(core, endpoint.group);
     const struct request *request = group == NULL ? NULL : TAILQ_FIRST(&group->flight);
-    while (request != NULL && !(request->to == endpoint.replica && request_changes(request)))
+    while (request != NULL &&
+           !(request->to == endpoint.replica && sends_may_apply(&request->sends)))
         request = TAILQ_NEXT(request, link);
     return request != NULL;
 }

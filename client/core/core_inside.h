@@ -2,11 +2,10 @@
  * their unit tests include it.
  *
  *     core.c          lifetime, events, calls and how they end
- *     core_request.c  requests: queues, sends, back-off, which replica next
+ *     core_request.c  requests, their queues and their messages
+ *     core_send.c     sending them, pings and timeouts
  *     core_reply.c    answers, by status
- *     core_leader.c   other replicas are asked who leads while the leader is silent
- *     core_hedge.c    in QuePaxa they get copies of a request meanwhile
- *     core_detour.c   one of them forwards requests if only this client cannot reach the leader
+ *     core_hedge.c    in QuePaxa other replicas get copies of a request while the leader is silent
  *     core_seats.c    finding the managers
  *     core_session.c  sessions: numbers, window, opening, losing, closing
  *     core_order.c    calls on one key
@@ -15,10 +14,12 @@
  *     core_refresh.c  asking a server now and then whether the topology has changed
  *     core_home.c     which cluster and which node has answered
  *     core_known.c    what the cores of one client tell each other
- *     core_turns.c    reads where every replica answers them
  *     core_scan.c     scans: pages of every partition merged into one result
  *     core_watch.c    watches: questions to every partition, and their events
  *     core_place.c    how far a watch is, as text
+ *
+ * Two modules below them see none of this: path.h decides which replica is called, and sends.h whether a write may have
+ * taken effect.
  *
  * The life of a request:
  *
@@ -32,8 +33,8 @@
 
 #include <sys/queue.h>
 
-#include "client/core/core.h"
-#include "wire/base/random.h"
+#include "client/core/path.h"
+#include "client/core/sends.h"
 
 /* Which queue of its group a request is in. */
 enum request_state {
@@ -66,20 +67,16 @@ struct request {
     uint32_t group;               /* where it goes */
     uint32_t place;               /* index in core->requests; part of every tag */
     struct buf *payload;          /* the machine's command or query; one reference */
-    uint64_t first_serial;        /* of its first send; 0: not sent yet */
-    uint64_t newest_serial;       /* of its last send or hedged copy */
-    uint64_t last_serial;         /* of its last send */
-    uint64_t forwarded_serial;    /* of its last send through a relay; 0: there was none */
-    wire_time sent;               /* when that was */
+    struct sends sends;           /* all so far */
+    wire_time sent;               /* when the last one left */
     wire_time first_sent;         /* of MAP: no send was earlier */
     wire_time due;                /* for how long its answer is waited for */
     wire_replica to;              /* to which replica */
-    uint64_t epoch;               /* of the group at that time */
+    uint64_t epoch;               /* of the path at that time */
     uint32_t copies;              /* hedged since then, ... */
     wire_time copied_at;          /* ... the last one at this time */
     bool spread;                  /* that was any replica's turn, not the target */
     bool is_for_leader;           /* a replica that answers reads cannot answer this one */
-    bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
     bool may_wait;                /* as in struct client_ask; also of the OPEN for such writes */
     uint8_t gap;                  /* of its last send, as in struct wire_command */
     uint64_t session;             /* of a write with a number, else 0 */
@@ -102,58 +99,14 @@ struct session {
     uint64_t ended;               /* bit i: number lowest + i has ended; bit 0 is never set */
 };
 
-/* The way to a group's leader. */
-struct detour {
-    wire_replica leader;   /* as the replies name it; WIRE_NO_REPLICA: none did */
-    wire_replica relay;    /* the follower that forwards to it; WIRE_NO_REPLICA: the way is direct */
-    wire_replica number;   /* the leader's, as the relay says; `leader` of managers is a place in their list */
-    wire_replica turn;     /* the follower that was tried last */
-    wire_time owed_since;  /* the leader has not answered directly since this send; or WIRE_NEVER */
-    unsigned rounds;       /* of pings since then, ... */
-    wire_time pinged;      /* ... the last one at this time */
-    wire_time relay_heard; /* when the relay last brought an answer */
-};
-
 struct group {
     uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
-    uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX; of the managers: places in their list */
+    struct path path;          /* to its replicas */
     bool has_founded_slots;    /* the table gives it those of its founding, so a scan need not name them */
     bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
     uint64_t share;            /* that scans and watches expect of it (wire/kv/move.h) */
-    wire_replica target;       /* whom to ask now */
-    wire_replica turn;         /* whose turn it was last, hints apart */
-    unsigned skipped;          /* a bit for each that has no turn: a former address of a manager */
-    bool spreads;              /* every replica answers reads */
-    wire_replica read_turn;    /* whose turn it was last, of reads */
-    wire_time rests[CLIENT_MANAGER_PLACES];        /* by replica: how long it rests from reads; 0: it does not */
-    wire_time rests_until[CLIENT_MANAGER_PLACES];  /* ... and when one is to try it */
-    unsigned hushed;           /* a bit for each that rests for its silence, and was not tried since */
-    wire_time patience;        /* with a replica whose turn it is; see turn_patience */
-    wire_time try_timeout;     /* of its sends; from core->try_timeout to core->try_timeout_max */
-    uint64_t overdue_serial;   /* of the send that timed out last; 0: try_timeout was doubled since */
-    struct wire_ballot ballot; /* newest one heard of in a hint */
-    struct wire_ballot served; /* newest one in which a target is known to have led */
-    wire_time heard;           /* when the target last answered anything */
-    wire_time asked;           /* when another replica was last asked who leads ... */
-    wire_time ask_gap;         /* ... and for how long no other one is; 0: the target has answered since */
-    wire_replica ask_turn;     /* who that was */
-    wire_time confirmed;       /* when another replica last said that the target leads */
-    wire_time latency;         /* moving average of the time until an answer */
-    wire_time unanswered_since; /* requests were hedged since then; 0: they were not, or ... */
-    wire_replica unanswered_by; /* ... this replica, which they were sent to, has answered anything */
-    struct detour detour;      /* see there */
-    wire_time watches_pinged;  /* when the replicas at which watches wait were pinged last ... */
-    unsigned pings_owed;       /* ... and a bit for each that has not answered since */
-    bool misplaced;            /* replicas have other numbers than the places of their addresses */
-    uint32_t hops;             /* hints followed since the last useful answer or pause */
-    uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
-    uint32_t lost_sessions;    /* that ended since the last useful answer */
-    wire_time renewed;         /* when a newer ballot last made pauses short again */
-    wire_time not_before;      /* nothing is sent before it */
-    uint64_t epoch;            /* counts changes of target and pause: older news changes nothing */
-    enum client_trouble trouble;  /* NONE: the last answer was useful, or nothing was asked yet */
-    wire_time trouble_since;      /* when it began */
-    wire_time trouble_last;       /* when a replica last gave that reason */
+    wire_time latency;         /* for hedging: moving average of the time until an answer */
+    wire_time watches_pinged;  /* when the replicas at which watches wait were pinged last */
     struct request_queue ready;   /* any order */
     struct request_queue flight;  /* those to a target, by time of sending */
     struct request_queue turns;   /* reads that were a replica's turn, by `due` */
@@ -250,11 +203,7 @@ struct client_core {
     bool hedges_at_once;   /* see config */
     uint8_t window;        /* see config */
     bool closed;           /* close was called */
-    wire_time try_timeout;                                         /* see config */
-    wire_time try_timeout_max;                                     /* see config */
-    wire_time backoff_min;                                         /* see config */
-    wire_time backoff_max;                                         /* see config */
-    struct wire_random random; /* for pauses and first targets */
+    struct path_config paths; /* of all groups */
 
     wire_time now;          /* of the event at hand */
     struct client_out *out; /* effects of the event at hand */
@@ -335,9 +284,6 @@ void call_fail_with(struct client_core *core, struct call *call, enum client_rea
 /* The oldest call younger than that one, or NULL. Ending a call may end another one, which waited for it: its keys
  * belong to different partitions. So links are not good for going on from there. */
 struct call *call_behind(struct client_core *core, uint64_t id);
-/* The pause number `pauses` (from 0): grows, is capped, and is jittered between half and whole. */
-wire_time core_pause(struct client_core *core, uint32_t pauses);
-struct client_effect *core_effect(struct client_core *core, enum client_effect_kind kind);
 
 /* --- core_order.c --- */
 /* Routes a new call, or queues it behind the calls on its key. */
@@ -348,18 +294,12 @@ struct call *order_remove(struct call *call);
 void order_advance(struct client_core *core, struct call *call);
 /* The call was just sent: sends the writes behind it. */
 void order_send_later(struct client_core *core, const struct call *call);
-/* The call loses its number, and was never applied under it. So neither were the writes behind it. */
-void order_recall_later(struct client_core *core, const struct call *call);
 /* Returns true if the reply is to a send with a predecessor, and needs no further handling. */
-bool order_take_reply(struct client_core *core, struct request *request, const struct wire_reply_body *reply);
+bool order_take_reply(struct client_core *core, struct request *request, uint64_t serial, enum wire_status status);
 
 /* --- core_request.c --- */
+struct client_effect *core_effect(struct client_core *core, enum client_effect_kind kind);
 void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count);
-/* A read that was one of many replicas' turn got nothing from it, not even a refusal if `silent`: the next one is asked
- * at once, and that one rests. False: it was no such read. */
-bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent);
-/* The group has so many replicas from now on. Sends to those that are gone count as lost. */
-void group_resize(struct client_core *core, struct group *group, uint8_t replica_count);
 /* Drops its requests; calls must have let go of theirs before. */
 void group_clear(struct client_core *core, struct group *group);
 struct group *group_find(struct client_core *core, uint32_t id);
@@ -386,78 +326,43 @@ static inline uint64_t request_tag_serial(uint64_t tag)
 {
     return tag >> REQUEST_PLACE_BITS;
 }
-/* Whether it changes anything over there, if it is applied. */
-static inline bool request_changes(const struct request *request)
-{
-    return request->kind == WIRE_CALL_WRITE || request->kind == WIRE_CALL_PLAIN;
-}
 /* Returns the time that a slow link needs for a large request, at a byte a microsecond; 0 for a small one. */
 static inline wire_time request_sending_time(const struct request *request)
 {
     return request->payload->size < CLIENT_LARGE_BYTES ? 0 : (wire_time)request->payload->size;
 }
-/* In doubt as of now: an earlier send is, or one is on its way. */
-static inline bool request_maybe_proposed(const struct request *request)
+/* Returns true if it may take effect, and no refusal that the client waits for can change that. */
+static inline bool request_is_in_doubt(const struct request *request)
 {
-    return request_changes(request) &&
-           (request->in_doubt || request->state == REQUEST_FLIGHT || request->state == REQUEST_AHEAD);
+    bool is_awaited = request->state == REQUEST_FLIGHT || request->state == REQUEST_AHEAD;
+    return is_awaited ? sends_others_may_apply(&request->sends) : sends_may_apply(&request->sends);
 }
-/* The last send of a request came to nothing: pause, then go to that replica; WIRE_NO_REPLICA: to
- * the one whose turn it is. News about an earlier epoch changes nothing. */
-void group_retreat(struct client_core *core, struct group *group, uint64_t epoch, wire_replica to,
-                   enum client_trouble trouble);
-/* `from` says who leads. True: the hint is newer than all before, and the group goes there now, or
- * after a pause if it followed too many in a row. */
-bool group_follow(struct client_core *core, struct group *group, wire_replica from,
-                  wire_replica leader, struct wire_ballot ballot);
-/* Goes to that leader, or after a pause if there were too many in a row. */
-void group_move(struct client_core *core, struct group *group, wire_replica leader,
-                struct wire_ballot ballot);
-/* Where a hint that was not followed leads all the same, after a pause: its leader if it repeats
- * the newest ballot, else WIRE_NO_REPLICA. */
-wire_replica group_hinted(const struct group *group, wire_replica from, wire_replica leader,
-                          struct wire_ballot ballot);
-/* A useful answer came. */
-void group_well(struct group *group);
-void group_lose(struct client_core *core, struct group *group, wire_replica replica);
-/* That replica has given a sign of life. */
-void group_hear(struct group *group, wire_replica from);
+/* Its last send was refused. A spread read goes to another replica at once; for any other request see path_retreat. */
+void request_retry(struct client_core *core, struct request *request, wire_replica to, enum client_trouble trouble);
+/* Likewise if that send has ended without an answer. */
+void request_unanswered(struct client_core *core, struct request *request);
+/* Repeats the sends that the path has made useless. */
+void group_resend(struct client_core *core, struct group *group, struct path_change change);
+/* Watches that wait at a former target go to the present one. */
+void group_move_watches(struct client_core *core, struct group *group);
 /* See client_core_note_progress. */
 void group_note_progress(struct client_core *core, struct group *group, wire_replica replica);
-/* Adapts the group's try_timeout to a result. request: NULL if it has ended. */
-void group_time_result(const struct client_core *core, struct group *group, const struct request *request,
-                       uint64_t serial);
-void group_time_out(struct client_core *core, struct group *group);
-void group_pump(struct client_core *core, struct group *group);
-wire_time group_deadline(const struct client_core *core, const struct group *group);
-/* Sends the request there, and returns the message. An answer to any of its sends will do; what else becomes of those
- * beside the last one does not matter. */
-struct wire_message *request_copy(struct client_core *core, struct group *group, struct request *request,
-                                  wire_replica to);
-/* The head of a REQUEST to the group's target. */
-struct wire_message *group_message(struct client_core *core, const struct group *group,
-                                   wire_replica to);
+/* Returns the cluster that requests name; 0: any. */
+uint64_t core_addressee(const struct client_core *core);
+/* The head of a REQUEST over the connection to that replica. */
+struct wire_message *group_message(struct client_core *core, const struct group *group, wire_replica hop);
+/* Sends a REQUEST without a body over it. kind: with its marks. */
+struct wire_request_body *group_send_empty(struct client_core *core, const struct group *group, wire_replica hop, unsigned kind);
+/* Sends a REQUEST to that replica, through the relay if there is one. payload: NULL for none. */
+struct wire_request_body *group_send(struct client_core *core, const struct group *group, wire_replica to,
+                                     enum wire_call_kind kind, struct buf *payload);
+void group_ask_who_leads(struct client_core *core, const struct group *group, struct path_question question);
 
-/* --- core_leader.c --- */
-/* That replica has answered a call. */
-void leader_heard(struct client_core *core, struct group *group, wire_replica from,
-                  const struct wire_message *message);
-/* When the next question is due; WIRE_NEVER: the target owes no answer, or there is nobody to ask. */
-wire_time leader_deadline(const struct group *group);
-/* Asks it, if it is. */
-void leader_ask(struct client_core *core, struct group *group);
-/* Asks the next replica in turn, whether a question is due or not. */
-void leader_ask_next(struct client_core *core, struct group *group);
-/* Asks that replica, which answers once it knows a newer leader than `known`. */
-void leader_send_question(struct client_core *core, const struct group *group, wire_replica to,
-                          struct wire_ballot known);
-/* Returns true if the answer names a leader, and the client knows no newer one. */
-bool leader_is_current(const struct group *group, const struct wire_message *answer);
-/* The answer to a question, or to a hedged copy. */
-void leader_learn(struct client_core *core, struct group *group, wire_replica from,
-                  const struct wire_message *answer);
-/* Whether another replica has named the one that the request was sent to since then. */
-bool leader_is_confirmed(const struct group *group, const struct request *request);
+/* --- core_send.c --- */
+/* Sends what can be sent now. */
+void group_pump(struct client_core *core, struct group *group);
+void group_time_out(struct client_core *core, struct group *group);
+wire_time group_deadline(const struct client_core *core, const struct group *group);
 
 /* --- core_hedge.c --- */
 /* When the next copy is due; WIRE_NEVER: none is. */
@@ -469,38 +374,14 @@ uint8_t hedge_mark(const struct client_core *core, const struct group *group, co
 /* The request's last send has got its result. */
 void hedge_note_answer(const struct client_core *core, struct group *group, const struct request *request);
 
-/* --- core_detour.c --- */
-/* The way to that leader is direct, and it owes no answer. */
-void detour_reset(struct group *group, wire_replica leader);
-/* The head of a REQUEST for that replica. It goes to the relay if there is one. */
-struct wire_message *detour_request(struct client_core *core, const struct group *group, wire_replica to,
-                                    enum wire_call_kind kind);
-/* That replica should answer soon. */
-void detour_expect_answer(const struct client_core *core, struct group *group, wire_replica from);
-/* mark: WIRE_CALL_FORWARDED, or 0. */
-void detour_ping(struct client_core *core, const struct group *group, wire_replica to, uint8_t mark);
-/* When the next pings are due; and sends them, if they are. */
-wire_time detour_deadline(const struct group *group);
-void detour_advance(struct client_core *core, struct group *group);
-/* Returns true while the leader is silent, and the first pings have not shown why. */
-bool detour_is_searching(const struct group *group);
-/* The direct connection to that replica works. */
-void detour_hear(struct client_core *core, struct group *group, wire_replica from);
-/* Sees each reply first, and rewrites a forwarded one as the leader's own. Returns the leader for a forwarded
- * reply, and `from` for any other. */
-wire_replica detour_receive(struct client_core *core, struct group *group, wire_replica from, struct wire_message *reply);
-/* The connection to that replica broke. */
-void detour_lose(struct client_core *core, struct group *group, wire_replica replica);
-
 /* --- core_reply.c --- */
-/* An answer to a send of that request came from that replica; last: to its last send, and nothing
- * has become of that yet. May free the request. */
-void reply_handle(struct client_core *core, struct request *request, wire_replica from, bool last,
-                  const struct wire_message *message);
+/* Takes a REPLY that came over the connection to that replica. leader: the one that it names, as the path numbers it. */
+void reply_receive(struct client_core *core, struct group *group, wire_replica hop, wire_replica leader,
+                   const struct wire_message *message);
 
 /* --- core_seats.c --- */
-/* There is trouble with the managers: asks all of them for the others' addresses, now and then. */
-void seats_ask(struct client_core *core);
+/* While there is trouble with the managers, asks all of them for the others' addresses, now and then. */
+void seats_advance(struct client_core *core);
 /* A manager's answer. */
 void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status);
 /* A server has named the managers. */
@@ -509,15 +390,12 @@ void seats_take_summary(struct client_core *core, const struct wire_summary *sum
 void seats_follow_shape(struct client_core *core);
 /* The list has changed: the managers' group follows. */
 void seats_fit_group(struct client_core *core);
-/* A manager's REPLY, with places in the list for the numbers of its sender and of the leader. A leader without a place
- * is one beyond the group. The copy shares the payload. */
-struct wire_message seats_translate(struct client_core *core, wire_replica from, const struct wire_message *reply);
+/* Notes which manager has sent a REPLY. Returns the place of its leader; one without a place is beyond the group. */
+wire_replica seats_hear_reply(struct client_core *core, wire_replica from, const struct wire_message *reply);
 
 /* --- core_home.c --- */
 /* The client belongs to that cluster from now on, if it did not before. */
 void home_enter(struct client_core *core, uint64_t cluster);
-/* Returns the cluster that requests name; 0: any. */
-uint64_t home_addressee(const struct client_core *core);
 /* A node of that cluster has answered. Calls fail if only other clusters have for long. */
 void home_meet(struct client_core *core, uint64_t cluster);
 /* Returns a sentence that names the client's cluster and the other one; one reference. */
@@ -550,8 +428,8 @@ bool refresh_hear(struct client_core *core, struct client_endpoint from, const s
 void session_advance(struct client_core *core, struct group *group);
 /* Returns when that is due without an event. */
 wire_time session_deadline(const struct client_core *core, const struct group *group);
-/* Returns a number below which no write of the request's session is open. */
-uint64_t session_lowest(struct client_core *core, const struct request *request);
+/* Sends the request there, with its session and number. An answer to any of its sends will do. is_copy: see sends.h. */
+struct wire_request_body *session_send(struct client_core *core, struct request *request, wire_replica to, bool is_copy);
 /* The server said BUSY to the request, which is HELD. It loses its number if a write that waits may be the cause. */
 void session_note_busy(struct client_core *core, struct request *request);
 void session_opened(struct client_core *core, struct session *self, uint64_t id);
@@ -568,28 +446,11 @@ static inline bool session_is_current(const struct group *group, const struct re
 /* The session of that life is gone: forget it, and take the numbers of its writes that are ready
  * and not in doubt back. */
 void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life);
+/* The call loses its number, and was never applied under it. So neither were the writes behind it. */
+void session_recall_later(struct client_core *core, const struct call *call);
 /* Takes the number back; the request is HELD. */
 void session_unnumber(struct client_core *core, struct request *request);
 void session_close(struct client_core *core, struct group *group);
-
-/* --- core_turns.c --- */
-/* Makes read_turn the next replica that answers reads; false: none does. *trial: one whose rest is over,
- * or WIRE_NO_REPLICA. */
-bool turn_take(const struct client_core *core, struct group *group, wire_replica *trial);
-/* That one is tried, and rests on until it answers. */
-void turn_try(const struct client_core *core, struct group *group, wire_replica trial);
-/* A read was not answered there. */
-void turn_fail(const struct client_core *core, struct group *group, wire_replica replica,
-               bool silent);
-/* A replica has answered something. */
-void turn_heard(const struct client_core *core, struct group *group, wire_replica from,
-                enum wire_status status);
-/* A read was answered before it was asked elsewhere. */
-void turn_answered(struct group *group);
-/* For how long a read waits before it is asked elsewhere. */
-wire_time turn_patience(const struct group *group);
-/* A read was answered. spread: it could have gone to any replica. */
-void turn_learn(const struct client_core *core, struct group *group, bool spread);
 
 /* --- core_route.c --- */
 /* Gives a call on keys its request, which is HELD. */

@@ -38,15 +38,13 @@ static bool send_ahead(struct client_core *core, struct group *group, struct cal
         return false;
     }
     assert(request->life == before->life && request->number - before->number < WIRE_SESSION_WINDOW);
-    request->in_doubt = request_maybe_proposed(request);
     request->state = REQUEST_AHEAD;
     request->gap = (uint8_t)(request->number - before->number);
     request->to = before->to;
     request->epoch = before->epoch;
     request->sent = core->now;
-    struct wire_request_body *sent = &request_copy(core, group, request, request->to)->request;
+    struct wire_request_body *sent = session_send(core, request, request->to, false);
     sent->lowest = wire_lowest_with_gap(sent->lowest, request->gap);
-    request->last_serial = request->newest_serial;
     return true;
 }
 
@@ -58,47 +56,27 @@ void order_send_later(struct client_core *core, const struct call *call)
         (request->state != REQUEST_FLIGHT && request->state != REQUEST_AHEAD))
         return;
     struct group *group = group_find(core, request->group);
-    bool goes_on = group->trouble == CLIENT_TROUBLE_NONE && core->now >= group->pipelines_from &&
-                   request->epoch == group->epoch &&
+    bool goes_on = group->path.trouble == CLIENT_TROUBLE_NONE &&
+                   core->now >= group->pipelines_from && request->epoch == group->path.epoch &&
                    (session_is_current(group, request) || request->has_old_session) &&
                    is_small_write(core, call);
     for (struct call *later = call->later; goes_on && later != NULL; later = later->later)
         goes_on = send_ahead(core, group, later);
 }
 
-void order_recall_later(struct client_core *core, const struct call *call)
-{
-    for (struct call *later = call->later; later != NULL && later->request != NULL;
-         later = later->later) {
-        session_release(core, later->request);
-        request_free(core, &later->request);
-    }
-}
-
-static bool proves_no_effect(enum wire_status status)
-{
-    return status == WIRE_STATUS_NOT_LEADER || status == WIRE_STATUS_BUSY ||
-           status == WIRE_STATUS_FULL || status == WIRE_STATUS_GONE ||
-           status == WIRE_STATUS_MALFORMED || status == WIRE_STATUS_WRONG_GROUP ||
-           status == WIRE_STATUS_DENIED;
-}
-
-bool order_take_reply(struct client_core *core, struct request *request,
-                      const struct wire_reply_body *reply)
+bool order_take_reply(struct client_core *core, struct request *request, uint64_t serial,
+                      enum wire_status status)
 {
     if (request->gap == 0)
         return false;
-    bool is_last = request_tag_serial(reply->tag) == request->last_serial;
-    bool is_refused = is_last && reply->status == WIRE_STATUS_MALFORMED;
+    bool is_last = serial == request->sends.last;
+    bool is_refused = is_last && status == WIRE_STATUS_MALFORMED;
     if (is_refused)
         group_find(core, request->group)->pipelines_from = core->now + REFUSAL_LIFE;
-    if (is_last && request->state == REQUEST_AHEAD) {
-        request->in_doubt |= !proves_no_effect((enum wire_status)reply->status);
+    if (is_last && request->state == REQUEST_AHEAD)
         request_hold(core, request);
-    }
     /* BUSY may only say that it overtook its predecessor, so the group needs no pause. */
-    if (is_last && request->state == REQUEST_FLIGHT &&
-        (is_refused || reply->status == WIRE_STATUS_BUSY)) {
+    if (is_last && request->state == REQUEST_FLIGHT && (is_refused || status == WIRE_STATUS_BUSY)) {
         request_enqueue(core, request);
         return true;
     }
@@ -150,13 +128,12 @@ void order_advance(struct client_core *core, struct call *call)
         return;
     }
     struct group *group = group_find(core, request->group);
-    if (request->state == REQUEST_AHEAD && request->epoch == group->epoch) {
-        request->due = core->now + group->try_timeout;
+    if (request->state == REQUEST_AHEAD && request->epoch == group->path.epoch) {
+        request->due = core->now + group->path.try_timeout;
         request_await(core, request);
-        detour_expect_answer(core, group, request->to);
+        path_expect_answer(&group->path, core->now, request->to);
         return;
     }
-    request->in_doubt = request_maybe_proposed(request);
     request_enqueue(core, request);
     shape_reroute(core, call);
 }

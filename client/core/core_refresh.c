@@ -29,7 +29,7 @@ enum { MISSES_MAX = 2 }; /* after so many unanswered questions the managers are 
 
 static bool seeks_managers(const struct client_core *core)
 {
-    return core->map_request != NULL && core->managers.trouble != CLIENT_TROUBLE_NONE;
+    return core->map_request != NULL && core->managers.path.trouble != CLIENT_TROUBLE_NONE;
 }
 
 wire_time refresh_deadline(const struct client_core *core)
@@ -53,9 +53,9 @@ static struct client_endpoint any_server(struct client_core *core)
 {
     uint32_t partitions = wire_map_partition_count(&core->shape.map);
     assert(partitions > 0);
-    const struct group *group = core->servers[wire_random_below(&core->random, partitions)];
+    const struct group *group = core->servers[wire_random_below(&core->paths.random, partitions)];
     return (struct client_endpoint){
-        group->id, (wire_replica)wire_random_below(&core->random, group->replica_count)};
+        group->id, (wire_replica)wire_random_below(&core->paths.random, group->path.replica_count)};
 }
 
 bool refresh_holds_write(const struct client_core *core, const struct request *write)
@@ -98,12 +98,9 @@ void refresh_advance(struct client_core *core)
     /* A server that is cut off from the managers has old news of them, so another one is asked. */
     if (self->misses > 0 || seeks_managers(core) || client_core_address(core, self->to) == NULL)
         self->to = any_server(core);
-    uint8_t *nothing;
-    struct wire_message *message =
-        group_message(core, core->servers[self->to.group], self->to.replica);
-    message->request.kind = WIRE_CALL_TOPOLOGY;
-    message->request.tag = self->tag = ++core->last_serial << REQUEST_PLACE_BITS | QUESTION_PLACE;
-    message->payload = buf_new(0, &nothing);
+    self->tag = ++core->last_serial << REQUEST_PLACE_BITS | QUESTION_PLACE;
+    group_send_empty(core, core->servers[self->to.group], self->to.replica, WIRE_CALL_TOPOLOGY)
+        ->tag = self->tag;
     judge_hold(core);
     self->asked = core->now;
     self->calls = core->last_call;

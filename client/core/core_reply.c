@@ -12,7 +12,7 @@
 struct answer {
     struct group *group;                /* who gave it */
     struct request *request;            /* to what */
-    wire_replica from;                  /* which replica */
+    struct path_reply reply;            /* from which replica, with which status and hint */
     bool last;                          /* to the last send, of which nothing was known yet */
     const struct wire_message *message; /* itself */
 };
@@ -23,21 +23,11 @@ static struct span payload_of(const struct answer *answer)
     return payload == NULL || payload->size == 0 ? span_text("") : buf_span(payload);
 }
 
-/* Sends the request again after a pause; `to` as of group_retreat. */
-static void again(struct client_core *core, const struct answer *answer, wire_replica to,
-                  enum client_trouble trouble)
-{
-    group_retreat(core, answer->group, answer->request->epoch, to, trouble);
-    request_enqueue(core, answer->request);
-}
-
 /* --- OK --------------------------------------------------------------------------------------- */
 
-static void bad_answer(struct client_core *core, struct call *call, struct request *request)
+static void bad_answer(struct client_core *core, struct call *call)
 {
     core->counters.malformed++;
-    /* It was applied, in some way. */
-    request->in_doubt = request_changes(request);
     call_fail(core, call, CLIENT_REASON_BAD_ANSWER);
 }
 
@@ -47,7 +37,7 @@ static void ok_call(struct client_core *core, const struct answer *answer)
     struct wire_kv_answer result;
     if (wire_kv_answer_decode(call->op, payload_of(answer), &result) != WIRE_OK ||
         ((call->op == WIRE_KV_PUT || call->op == WIRE_KV_DELETE) && result.value.size != 0)) {
-        bad_answer(core, call, answer->request);
+        bad_answer(core, call);
         return;
     }
     struct client_done done = {.found = result.found, .value = result.value};
@@ -59,7 +49,7 @@ static void ok_page(struct client_core *core, const struct answer *answer)
 {
     struct call *call = answer->request->call;
     if (!scan_page(core, answer->request, payload_of(answer), answer->message->payload))
-        bad_answer(core, call, answer->request);
+        bad_answer(core, call);
 }
 
 static void ok_open(struct client_core *core, const struct answer *answer)
@@ -71,7 +61,7 @@ static void ok_open(struct client_core *core, const struct answer *answer)
     }
     core->counters.malformed++;
     if (answer->last)
-        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
+        request_retry(core, answer->request, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
 }
 
 static void ok_ask(struct client_core *core, const struct answer *answer)
@@ -89,28 +79,28 @@ static void on_ok(struct client_core *core, const struct answer *answer)
     }
     if (answer->last && answer->group != &core->managers) {
         client_home_note_served(&core->home, answer->request->sent);
-        core->refresh.to = (struct client_endpoint){answer->group->id, answer->from};
+        core->refresh.to = (struct client_endpoint){answer->group->id, answer->reply.from};
     }
     /* A new session proves nothing yet: clients that end each other's sessions must back off. */
-    if (answer->request->purpose != REQUEST_FOR_OPEN || answer->group->trouble != CLIENT_TROUBLE_SESSION)
-        group_well(answer->group);
-    if (answer->request->kind == WIRE_CALL_READ)
-        turn_learn(core, answer->group, answer->message->reply.session != 0);
+    if (answer->request->purpose != REQUEST_FOR_OPEN || answer->group->path.trouble != CLIENT_TROUBLE_SESSION)
+        path_recover(&answer->group->path);
+    if (answer->request->kind == WIRE_CALL_READ && core->shape.map.protocol != WIRE_PROTOCOL_CHAIN)
+        path_set_spreads(&answer->group->path, answer->message->reply.session != 0);
     if (session_is_current(answer->group, answer->request))
         answer->group->sessions[answer->request->may_wait].seen = core->now;
     if (answer->last && answer->request->watch == NULL)
         hedge_note_answer(core, answer->group, answer->request);
     if (answer->last && answer->request->spread)
-        turn_answered(answer->group);
-    if (answer->last && !answer->request->spread && answer->from == answer->group->target)
-        watches_follow(core, answer->group);
+        path_note_read(&answer->group->path);
+    if (answer->last && !answer->request->spread && answer->reply.from == answer->group->path.target)
+        group_move_watches(core, answer->group);
     if (answer->request->purpose == REQUEST_FOR_ASK) {
         ok_ask(core, answer);
         return;
     }
     core->wrong_groups = 0;
     if (answer->request->purpose == REQUEST_FOR_WATCH)
-        watch_answered(core, answer->request, answer->from, answer->message->payload);
+        watch_answered(core, answer->request, answer->reply.from, answer->message->payload);
     else if (answer->request->purpose == REQUEST_FOR_CALL)
         ok_call(core, answer);
     else if (answer->request->purpose == REQUEST_FOR_PAGE)
@@ -125,7 +115,7 @@ static void on_ok(struct client_core *core, const struct answer *answer)
  * the managers, so that a single one may seem to name itself. */
 static bool is_outside(const struct answer *answer, wire_replica leader)
 {
-    wire_replica given = answer->group->replica_count;
+    wire_replica given = answer->group->path.replica_count;
     return answer->request->group == WIRE_GROUP_MANAGERS && leader != WIRE_NO_REPLICA &&
            (given == 1 || leader >= given);
 }
@@ -133,7 +123,7 @@ static bool is_outside(const struct answer *answer, wire_replica leader)
 /* The replica cannot answer this read, but others. So it keeps its turns. */
 static bool is_for_leader(const struct answer *answer)
 {
-    return answer->last && answer->request->spread && answer->message->reply.status == WIRE_STATUS_NOT_LEADER &&
+    return answer->last && answer->request->spread && answer->reply.status == WIRE_STATUS_NOT_LEADER &&
            answer->message->reply.session != 0;
 }
 
@@ -148,46 +138,42 @@ static void follow_table(struct client_core *core, const struct answer *answer)
 /* NOT_LEADER and IN_DOUBT: elsewhere, at once if the hint is news. */
 static void on_elsewhere(struct client_core *core, const struct answer *answer)
 {
-    bool in_doubt = answer->message->reply.status == WIRE_STATUS_IN_DOUBT;
+    bool in_doubt = answer->reply.status == WIRE_STATUS_IN_DOUBT;
     if (is_for_leader(answer)) {
         answer->request->is_for_leader = true;
         request_enqueue(core, answer->request);
         return;
     }
-    if (answer->last && group_shun(core, answer->group, answer->request, false))
+    if (answer->last && answer->request->spread) {
+        request_retry(core, answer->request, WIRE_NO_REPLICA, CLIENT_TROUBLE_NO_LEADER);
         return;
-    wire_replica leader = answer->message->reply.leader;
-    struct wire_ballot ballot = answer->message->reply.ballot;
-    bool followed = group_follow(core, answer->group, answer->from, leader, ballot);
-    wire_replica next = group_hinted(answer->group, answer->from, leader, ballot);
+    }
+    bool followed = path_follow(&answer->group->path, core->now, &answer->reply);
     core->counters.hints_ignored += !followed;
     core->counters.in_doubt += in_doubt;
     if (!answer->last) {
         core->counters.duplicates++;
         return;
     }
-    if (in_doubt && request_changes(answer->request))
-        answer->request->in_doubt = true;
     if (followed)
         request_enqueue(core, answer->request);
     else
-        again(core, answer, next, in_doubt                     ? CLIENT_TROUBLE_IN_DOUBT
-                                  : is_outside(answer, leader) ? CLIENT_TROUBLE_NOT_GIVEN
-                                                               : CLIENT_TROUBLE_NO_LEADER);
+        request_retry(core, answer->request, path_repeated_hint(&answer->group->path, &answer->reply),
+                      in_doubt                                   ? CLIENT_TROUBLE_IN_DOUBT
+                      : is_outside(answer, answer->reply.leader) ? CLIENT_TROUBLE_NOT_GIVEN
+                                                                 : CLIENT_TROUBLE_NO_LEADER);
     follow_table(core, answer);
 }
 
 static void on_overload(struct client_core *core, const struct answer *answer)
 {
-    bool full = answer->message->reply.status == WIRE_STATUS_FULL;
+    bool full = answer->reply.status == WIRE_STATUS_FULL;
     core->counters.full += full;
     core->counters.busy += !full;
-    if (group_shun(core, answer->group, answer->request, false))
-        return;
     request_hold(core, answer->request);
     if (!full)
         session_note_busy(core, answer->request);
-    again(core, answer, answer->from, full ? CLIENT_TROUBLE_FULL : CLIENT_TROUBLE_BUSY);
+    request_retry(core, answer->request, answer->reply.from, full ? CLIENT_TROUBLE_FULL : CLIENT_TROUBLE_BUSY);
     follow_table(core, answer);
 }
 
@@ -198,10 +184,10 @@ static void on_gone(struct client_core *core, const struct answer *answer)
     struct request *request = answer->request;
     core->counters.gone++;
     if (session_is_current(answer->group, request)) /* else the next one is on its way already */
-        group_retreat(core, answer->group, request->epoch, answer->from, CLIENT_TROUBLE_SESSION);
+        path_retreat(&answer->group->path, core->now, request->epoch, answer->reply.from, CLIENT_TROUBLE_SESSION);
     request_hold(core, request);
     session_gone(core, answer->group, request->may_wait, request->life);
-    if (request->in_doubt) {
+    if (request_is_in_doubt(request)) {
         call_fail(core, request->call, CLIENT_REASON_SESSION_GONE);
         return;
     }
@@ -211,8 +197,7 @@ static void on_gone(struct client_core *core, const struct answer *answer)
 
 static void on_stale(struct client_core *core, const struct answer *answer)
 {
-    group_well(answer->group);
-    answer->request->in_doubt = true;
+    path_recover(&answer->group->path);
     call_fail(core, answer->request->call, CLIENT_REASON_STALE);
 }
 
@@ -236,8 +221,7 @@ static bool is_meant(const struct client_core *core, const struct answer *answer
 static void on_stranger(struct client_core *core, const struct answer *answer)
 {
     struct request *request = answer->request;
-    if (!group_shun(core, answer->group, request, false))
-        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
+    request_retry(core, request, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
     shape_doubt(core);
     if (request->purpose == REQUEST_FOR_CALL)
         shape_reroute(core, request->call);
@@ -254,7 +238,7 @@ static bool has_moved(const struct client_core *core, const struct answer *answe
 static bool stays_in_doubt(const struct client_core *core, const struct answer *answer)
 {
     const struct request *request = answer->request;
-    return request->in_doubt && request->purpose == REQUEST_FOR_CALL && !has_moved(core, answer) &&
+    return request_is_in_doubt(request) && request->purpose == REQUEST_FOR_CALL && !has_moved(core, answer) &&
            request->group != route_group_of_key(core, request->call->key);
 }
 
@@ -262,7 +246,7 @@ static bool stays_in_doubt(const struct client_core *core, const struct answer *
 static void on_misfit(struct client_core *core, const struct answer *answer)
 {
     struct request *request = answer->request;
-    bool wrong_group = answer->message->reply.status == WIRE_STATUS_WRONG_GROUP;
+    bool wrong_group = answer->reply.status == WIRE_STATUS_WRONG_GROUP;
     if (!wrong_group && request->purpose == REQUEST_FOR_MAP && shape_ask_plainly(core, request))
         return;
     core->counters.wrong_group += wrong_group;
@@ -281,14 +265,14 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
     }
     if (request->watch != NULL) {
         if (wrong_group && !core->fixed) /* the map is asked for again if that lasts */
-            again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
+            request_retry(core, answer->request, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
         else
             watch_fail(core, request->watch, wrong_group ? CLIENT_REASON_WRONG_GROUP : CLIENT_REASON_NO_WATCH);
         return;
     }
     if (request->call == NULL || (wrong_group && call_is_for_managers(request->call))) {
         /* Whoever knows neither OPEN nor MAP, or is no manager, is not who we look for. */
-        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
+        request_retry(core, answer->request, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
         return;
     }
     if (!wrong_group && request->purpose == REQUEST_FOR_PAGE && scan_ask_plainly(core, request))
@@ -308,37 +292,88 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
 static bool is_final(const struct client_core *core, const struct answer *answer)
 {
     const struct request *request = answer->request;
-    enum wire_status status = (enum wire_status)answer->message->reply.status;
-    if (request->kind != WIRE_CALL_WRITE || !request->in_doubt || request->state == REQUEST_HELD)
+    enum wire_status status = answer->reply.status;
+    if (request->kind != WIRE_CALL_WRITE || !request_is_in_doubt(request) || request->state == REQUEST_HELD)
         return false;
     return status == WIRE_STATUS_GONE || (status == WIRE_STATUS_WRONG_GROUP && has_moved(core, answer));
 }
 
-void reply_handle(struct client_core *core, struct request *request, wire_replica from, bool last,
-                  const struct wire_message *message)
+/* May free the request. */
+static void take_answer(struct client_core *core, const struct answer *answer)
 {
-    const struct answer answer = {group_find(core, request->group), request, from, last, message};
-    enum wire_status status = (enum wire_status)message->reply.status;
+    struct request *request = answer->request;
+    enum wire_status status = answer->reply.status;
     bool elsewhere = status == WIRE_STATUS_NOT_LEADER || status == WIRE_STATUS_IN_DOUBT;
     bool of_session = status == WIRE_STATUS_GONE || status == WIRE_STATUS_STALE;
     if (status >= WIRE_STATUS_COUNT || (of_session && request->kind != WIRE_CALL_WRITE)) {
         core->counters.malformed++; /* the send will time out */
     } else if (status == WIRE_STATUS_OK) {
-        on_ok(core, &answer);
+        on_ok(core, answer);
     } else if (elsewhere) {
-        on_elsewhere(core, &answer);
-    } else if (!last && !is_final(core, &answer)) {
+        on_elsewhere(core, answer);
+    } else if (!answer->last && !is_final(core, answer)) {
         core->counters.duplicates++;
     } else if (status == WIRE_STATUS_BUSY || status == WIRE_STATUS_FULL) {
-        on_overload(core, &answer);
+        on_overload(core, answer);
     } else if (status == WIRE_STATUS_GONE) {
-        on_gone(core, &answer);
+        on_gone(core, answer);
     } else if (status == WIRE_STATUS_STALE) {
-        on_stale(core, &answer);
+        on_stale(core, answer);
     } else if (status == WIRE_STATUS_DENIED &&
                (request->call != NULL || request->watch != NULL || request->purpose == REQUEST_FOR_OPEN)) {
-        denied_request(core, answer.group, request, payload_of(&answer));
+        denied_request(core, answer->group, request, payload_of(answer));
     } else {
-        on_misfit(core, &answer);
+        on_misfit(core, answer);
     }
+}
+
+/* A relay that refuses has lost its leader, or an older program has taken its place. Neither has judged the call. */
+static struct path_reply read_reply(const struct client_core *core, const struct answer *answer, wire_replica hop,
+                                    wire_replica leader)
+{
+    const struct wire_reply_body *body = &answer->message->reply;
+    const struct path *path = &answer->group->path;
+    const struct request *request = answer->request;
+    uint64_t serial = request_tag_serial(body->tag);
+    struct path_reply reply = {.hop = hop, .leader = leader, .ballot = body->ballot};
+    reply.kind = body->tag == REQUEST_PING_TAG                     ? PATH_OF_PING
+                 : body->tag == REQUEST_LEADER_TAG                 ? PATH_OF_QUESTION
+                 : request != NULL && serial > request->sends.last ? PATH_OF_COPY
+                                                                   : PATH_OF_CALL;
+    reply.status = (enum wire_status)(body->status & ~WIRE_REPLY_FORWARDED);
+    reply.is_forwarded = reply.status != body->status;
+    reply.from = reply.is_forwarded && path->state != PATH_SEEKING ? path->leader : hop;
+    if (reply.is_forwarded || reply.status == WIRE_STATUS_WRONG_GROUP)
+        return reply;
+    reply.is_misplaced = core->fixed && answer->message->sender.replica != hop;
+    reply.is_relay_refusal = request != NULL && serial == request->sends.forwarded && reply.status != WIRE_STATUS_OK;
+    if (reply.is_relay_refusal)
+        reply.status = WIRE_STATUS_NOT_LEADER;
+    return reply;
+}
+
+void reply_receive(struct client_core *core, struct group *group, wire_replica hop, wire_replica leader,
+                   const struct wire_message *message)
+{
+    uint64_t serial = request_tag_serial(message->reply.tag);
+    struct request *request = request_find(core, message->reply.tag);
+    struct answer answer = {.group = group, .request = request, .message = message};
+    answer.reply = read_reply(core, &answer, hop, leader);
+    if (group != &core->managers && leader != WIRE_NO_REPLICA && leader >= group->path.replica_count)
+        shape_doubt(core); /* the group has grown */
+    group_resend(core, group, path_hear(&group->path, core->now, &answer.reply));
+    if (answer.reply.kind == PATH_OF_PING || answer.reply.kind == PATH_OF_QUESTION)
+        return;
+    bool is_only_send = request != NULL && request->sends.first == serial && request->sends.last == serial;
+    if (answer.reply.status == WIRE_STATUS_OK)
+        path_note_result(&group->path, serial, is_only_send ? core->now - request->sent : WIRE_NEVER);
+    if (request == NULL || request->group != group->id) {
+        core->counters.duplicates++;
+        return;
+    }
+    if (request->state == REQUEST_FLIGHT || request->state == REQUEST_AHEAD)
+        sends_note_answer(&request->sends, serial, answer.reply.status);
+    answer.last = request->state == REQUEST_FLIGHT && serial == request->sends.last;
+    if (!order_take_reply(core, request, serial, answer.reply.status))
+        take_answer(core, &answer);
 }

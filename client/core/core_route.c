@@ -55,7 +55,7 @@ bool route_is_apart(const struct client_core *core, const struct call *call)
 
 void route_drop_request(struct client_core *core, struct call *call)
 {
-    order_recall_later(core, call);
+    session_recall_later(core, call);
     session_release(core, call->request);
     request_free(core, &call->request);
 }
@@ -97,7 +97,7 @@ void route_wrong_group(struct client_core *core, struct request *request, bool h
 {
     struct call *call = request->call;
     if (has_moved)
-        request->in_doubt = false;
+        sends_note_moved(&request->sends);
     if (core->fixed && has_moved && request->purpose == REQUEST_FOR_PAGE && request->share == 0) {
         core->servers[0]->share = WIRE_SHARE_ANY; /* without managers there is no table */
         scan_halt(core, call);
@@ -116,7 +116,7 @@ void route_wrong_group(struct client_core *core, struct request *request, bool h
     shape_refused(core);
     if (request->purpose == REQUEST_FOR_PAGE)
         scan_halt(core, call);
-    else if (!request->in_doubt)
+    else if (!request_is_in_doubt(request))
         route_drop_request(core, call);
     route_make_homeless(core, call);
 }

@@ -13,16 +13,27 @@
 
 enum { SMALLEST_GROUP = 3 }; /* that survives the loss of a manager */
 
-void seats_ask(struct client_core *core)
+static void seats_ask(struct client_core *core)
 {
     if (core->fixed || core->now < core->seats_due)
         return;
     core->seats_due = core->now + ASK_EVERY;
-    for (wire_replica i = 0; i < core->managers.replica_count; i++) {
+    for (wire_replica i = 0; i < core->managers.path.replica_count; i++) {
         struct wire_message *message = group_message(core, &core->managers, i);
         message->type = WIRE_MESSAGE_STATUS_ASK;
         message->status_ask.tag = NO_TAG;
     }
+}
+
+/* A leader that only a relay reaches may have another address by now. */
+void seats_advance(struct client_core *core)
+{
+    const struct path *path = &core->managers.path;
+    bool is_in_trouble = path->trouble != CLIENT_TROUBLE_NONE &&
+                         path->trouble != CLIENT_TROUBLE_NOT_FOUNDED &&
+                         group_has_requests(&core->managers);
+    if (is_in_trouble || path_has_working_relay(path, core->now))
+        seats_ask(core);
 }
 
 /* Another cluster's manager takes a number with each reply, since replies name no cluster. So in
@@ -32,18 +43,18 @@ static bool has_turn(const struct client_core *core, const struct client_manager
     const struct group *group = &core->managers;
     if (place->number != WIRE_NO_REPLICA)
         return place->number < core->list.total;
-    return group->trouble != CLIENT_TROUBLE_NONE && place->heard > group->trouble_since;
+    return group->path.trouble != CLIENT_TROUBLE_NONE && place->heard > group->path.trouble_since;
 }
 
 void seats_fit_group(struct client_core *core)
 {
     struct group *group = &core->managers;
     bool are_known = client_managers_are_known(&core->list);
-    core->counters.moved += core->list.count - group->replica_count;
-    group->replica_count = core->list.count;
-    group->skipped = 0;
+    core->counters.moved += core->list.count - group->path.replica_count;
+    unsigned skipped = 0;
     for (wire_replica i = 0; i < core->list.count && are_known; i++)
-        group->skipped |= (unsigned)!has_turn(core, &core->list.places[i]) << i;
+        skipped |= (unsigned)!has_turn(core, &core->list.places[i]) << i;
+    path_resize(&group->path, core->list.count, skipped); /* the list never shrinks */
 }
 
 void client_core_count_managers(struct client_core *core, uint8_t total)
@@ -70,9 +81,9 @@ void seats_follow_shape(struct client_core *core)
 static wire_time silent_since(const struct client_core *core)
 {
     const struct group *group = &core->managers;
-    bool is_stuck =
-        group->trouble != CLIENT_TROUBLE_NONE && core->now - group->trouble_since >= SILENCE;
-    return is_stuck || group->detour.relay != WIRE_NO_REPLICA ? core->now - 2 * ASK_EVERY : -1;
+    bool is_stuck = group->path.trouble != CLIENT_TROUBLE_NONE &&
+                    core->now - group->path.trouble_since >= SILENCE;
+    return is_stuck || group->path.state == PATH_RELAYED ? core->now - 2 * ASK_EVERY : -1;
 }
 
 void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status)
@@ -94,18 +105,15 @@ void seats_take_summary(struct client_core *core, const struct wire_summary *sum
     seats_fit_group(core);
 }
 
-struct wire_message seats_translate(struct client_core *core, wire_replica from,
-                                    const struct wire_message *reply)
+wire_replica seats_hear_reply(struct client_core *core, wire_replica from,
+                              const struct wire_message *reply)
 {
-    struct wire_message translated = *reply;
     if (reply->sender.group != WIRE_GROUP_MANAGERS)
-        return translated;
+        return WIRE_NO_REPLICA;
     client_managers_heard(&core->list, from, reply->sender.replica, core->now);
     seats_fit_group(core);
-    translated.sender.replica = from;
-    if (reply->reply.leader != WIRE_NO_REPLICA) {
-        wire_replica place = client_managers_place(&core->list, reply->reply.leader);
-        translated.reply.leader = place == WIRE_NO_REPLICA ? CLIENT_MANAGER_PLACES : place;
-    }
-    return translated;
+    if (reply->reply.leader == WIRE_NO_REPLICA)
+        return WIRE_NO_REPLICA;
+    wire_replica place = client_managers_place(&core->list, reply->reply.leader);
+    return place == WIRE_NO_REPLICA ? CLIENT_MANAGER_PLACES : place;
 }

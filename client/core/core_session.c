@@ -14,6 +14,7 @@
 
 static_assert(WIRE_SESSION_WINDOW <= 64, "a window fits the bits of `ended`");
 
+#define SERIAL_MAX ((UINT64_C(1) << (64 - REQUEST_PLACE_BITS)) - 1)
 #define STUCK_AFTER (50 * WIRE_MS) /* a window that has not moved for so long may wait for a lock */
 
 static bool window_open(const struct client_core *core, const struct session *self)
@@ -87,10 +88,7 @@ void session_advance(struct client_core *core, struct group *group)
 /* It is sent once. If it is lost, the group ends the session by its age. */
 static void send_close(struct client_core *core, const struct group *group, uint64_t id)
 {
-    uint8_t *nothing;
-    struct wire_message *message = detour_request(core, group, group->target, WIRE_CALL_CLOSE);
-    message->request.session = id;
-    message->payload = buf_new(0, &nothing);
+    group_send(core, group, group->path.target, WIRE_CALL_CLOSE, NULL)->session = id;
 }
 
 /* The session gives no more numbers. */
@@ -119,7 +117,8 @@ static uint64_t lowest_of_others(const struct client_core *core, const struct re
     return lowest;
 }
 
-uint64_t session_lowest(struct client_core *core, const struct request *request)
+/* Returns a number below which no write of the request's session is open. */
+static uint64_t session_lowest(struct client_core *core, const struct request *request)
 {
     const struct group *group = group_find(core, request->group);
     if (session_is_current(group, request))
@@ -128,12 +127,26 @@ uint64_t session_lowest(struct client_core *core, const struct request *request)
     return lowest < request->number ? lowest : request->number;
 }
 
+struct wire_request_body *session_send(struct client_core *core, struct request *request, wire_replica to, bool is_copy)
+{
+    struct wire_request_body *sent = group_send(core, group_find(core, request->group), to, request->kind, request->payload);
+    uint64_t serial = ++core->last_serial;
+    assert(serial <= SERIAL_MAX);
+    core->counters.retries += request->sends.first != 0;
+    sends_add(&request->sends, (struct send){serial, request->kind, is_copy, (sent->kind & WIRE_CALL_FORWARDED) != 0});
+    sent->tag = serial << REQUEST_PLACE_BITS | request->place;
+    sent->session = request->session;
+    sent->number = request->number;
+    sent->lowest = session_lowest(core, request);
+    return sent;
+}
+
 /* A server refuses writes that are far ahead of `lowest` while their answers are large (api_answer_fits). */
 void session_note_busy(struct client_core *core, struct request *request)
 {
     struct group *group = group_find(core, request->group);
     struct session *self = &group->sessions[request->may_wait];
-    if (request->in_doubt || request->number == session_lowest(core, request))
+    if (request_is_in_doubt(request) || request->number == session_lowest(core, request))
         return;
     if (session_is_current(group, request) && self->ended != 0 && core->now >= self->advanced + CLIENT_ASK_AFTER)
         retire(core, group, self);
@@ -165,15 +178,21 @@ void session_release(struct client_core *core, struct request *request)
     request->has_old_session = false;
 }
 
+void session_recall_later(struct client_core *core, const struct call *call)
+{
+    for (struct call *later = call->later; later != NULL && later->request != NULL;
+         later = later->later) {
+        session_release(core, later->request);
+        request_free(core, &later->request);
+    }
+}
+
 void session_unnumber(struct client_core *core, struct request *request)
 {
-    assert(!request->in_doubt);
-    order_recall_later(core, request->call);
+    sends_forget(&request->sends);
+    session_recall_later(core, request->call);
     session_release(core, request);
     request->session = request->life = request->number = request->lowest = 0;
-    /* Answers to what went out under that number mean nothing any more. */
-    if (request->first_serial != 0)
-        request->first_serial = request->last_serial + 1;
 }
 
 void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life)
@@ -183,7 +202,8 @@ void session_gone(struct client_core *core, struct group *group, bool may_wait, 
     struct request *request = TAILQ_FIRST(&group->ready);
     while (request != NULL) {
         struct request *next = TAILQ_NEXT(request, link);
-        if (request->number != 0 && request->may_wait == may_wait && request->life == life && !request->in_doubt) {
+        if (request->kind == WIRE_CALL_WRITE && request->may_wait == may_wait && request->life == life &&
+            !request_is_in_doubt(request)) {
             request_hold(core, request);
             session_unnumber(core, request);
             request_enqueue(core, request);

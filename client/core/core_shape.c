@@ -33,10 +33,10 @@
 
 static bool is_in_trouble(const struct client_core *core, const struct group *group, wire_time time)
 {
-    return (group->trouble == CLIENT_TROUBLE_UNREACHABLE ||
-            group->trouble == CLIENT_TROUBLE_NO_LEADER ||
-            group->trouble == CLIENT_TROUBLE_WRONG_GROUP) &&
-           core->now - group->trouble_since >= time;
+    return (group->path.trouble == CLIENT_TROUBLE_UNREACHABLE ||
+            group->path.trouble == CLIENT_TROUBLE_NO_LEADER ||
+            group->path.trouble == CLIENT_TROUBLE_WRONG_GROUP) &&
+           core->now - group->path.trouble_since >= time;
 }
 
 /* Whether a partition has kept a request waiting for long enough that its leader may have been
@@ -121,7 +121,7 @@ bool shape_ask_plainly(struct client_core *core, struct request *request)
 /* Older followers refuse SHAPE, too, though their leader may know it. */
 void shape_aim(struct request *request, wire_replica to)
 {
-    if (request->first_serial != 0 && request->to != to)
+    if (request->sends.first != 0 && request->to != to)
         set_question(request, false);
 }
 
@@ -140,7 +140,7 @@ void shape_refused(struct client_core *core)
         return; /* another answer of the same round */
     if (core->wrong_groups == 0)
         core->wrong_since = core->now;
-    core->map_not_before = core->now + core_pause(core, core->wrong_groups++);
+    core->map_not_before = core->now + path_backoff(&core->paths, core->wrong_groups++);
     core->is_refused = core->doubts_map = true;
 }
 
@@ -177,14 +177,14 @@ static void fit_groups(struct client_core *core)
         if (seats == 0)
             return;
         if (i < core->server_groups) {
-            group_resize(core, core->servers[i], seats);
+            group_resend(core, core->servers[i], path_resize(&core->servers[i]->path, seats, 0));
             continue;
         }
         core->servers = wire_realloc(core->servers, (i + 1) * sizeof(struct group *));
         core->servers[i] = wire_calloc(1, sizeof(struct group));
         core->server_groups++;
         group_init(core, core->servers[i], i, seats);
-        core->servers[i]->spreads = shape->map.protocol == WIRE_PROTOCOL_CHAIN;
+        path_set_spreads(&core->servers[i]->path, shape->map.protocol == WIRE_PROTOCOL_CHAIN);
     }
 }
 
@@ -222,7 +222,7 @@ static void forget_bygone(struct client_core *core, const struct wire_shape *nex
             continue;
         session_gone(core, group, false, group->sessions[false].life);
         session_gone(core, group, true, group->sessions[true].life);
-        group->ballot = group->served = (struct wire_ballot){0};
+        path_reset(&group->path);
     }
 }
 
@@ -231,7 +231,7 @@ static void forget_bygone(struct client_core *core, const struct wire_shape *nex
 /* Takes a call away from its groups, to be routed again. */
 static void evict(struct client_core *core, struct call *call, bool is_other_cluster)
 {
-    if (call->request != NULL && request_maybe_proposed(call->request)) {
+    if (call->request != NULL && sends_may_apply(&call->request->sends)) {
         call_fail(core, call, CLIENT_REASON_MOVED);
         return;
     }
@@ -259,7 +259,8 @@ static bool must_leave(const struct client_core *core, const struct call *call, 
     if (request == NULL || call->is_ask || request->group == route_group_of_key(core, call->key))
         return false;
     /* A write that is only on its way may still be refused, which leaves no doubt. */
-    return !request_maybe_proposed(request) || (request->in_doubt && is_gone(core, request->group));
+    return !sends_may_apply(&request->sends) ||
+           (request_is_in_doubt(request) && is_gone(core, request->group));
 }
 
 static void evict_calls(struct client_core *core, bool is_other_cluster, bool slots_moved)
@@ -276,7 +277,7 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
 
 void shape_reroute(struct client_core *core, struct call *call)
 {
-    if (core->fixed || call->request == NULL || call->request->in_doubt ||
+    if (core->fixed || call->request == NULL || request_is_in_doubt(call->request) ||
         !must_leave(core, call, false))
         return;
     route_drop_request(core, call);
@@ -316,7 +317,7 @@ void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time a
     core->changes++;
     if (core->map_request != NULL)
         request_free(core, &core->map_request);
-    group_well(&core->managers);
+    path_recover(&core->managers.path);
     forget_bygone(core, shape);
     wire_shape_free(&core->shape);
     core->shape = *shape;
@@ -346,12 +347,9 @@ void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time a
 
 void client_core_restore(struct client_core *core, struct wire_topology *stored)
 {
-    struct group *managers = &core->managers;
     assert(!core->fixed && core->server_groups == 0 && core->last_call == 0);
     client_managers_restore(&core->list, stored, 0);
     seats_fit_group(core);
-    if (managers->skipped != 0)
-        managers->target = client_managers_place(&core->list, managers->target % core->list.total);
     if (stored->shape.map.cluster == 0)
         return;
     core->shape = stored->shape;
@@ -408,8 +406,8 @@ void shape_answered(struct client_core *core, struct request *request, bool last
         bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;
         if (!stays)
             set_question(request, false); /* the plain map of rebuilt managers looks foreign */
-        group_retreat(core, &core->managers, request->epoch, stays ? request->to : WIRE_NO_REPLICA,
-                      trouble);
+        path_retreat(&core->managers.path, core->now, request->epoch,
+                     stays ? request->to : WIRE_NO_REPLICA, trouble);
         request_enqueue(core, request);
         home_meet(core, shape.map.cluster);
     }

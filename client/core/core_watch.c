@@ -84,7 +84,7 @@ static enum wire_watch_mode mode_of(const struct watch_part *part)
 {
     if (!part->is_current)
         return WIRE_WATCH_SYNC;
-    return part->request->first_serial == 0 ? WIRE_WATCH_WAIT : WIRE_WATCH_NOW;
+    return part->request->sends.first == 0 ? WIRE_WATCH_WAIT : WIRE_WATCH_NOW;
 }
 
 void watch_aim(struct client_core *core, struct group *group, struct request *request)
@@ -105,8 +105,7 @@ void watch_aim(struct client_core *core, struct group *group, struct request *re
     request->payload = wire_writer_take(&bytes);
     wire_writer_free(&bytes);
     /* The replica that gave the place has it for certain; another one may be behind. */
-    if (group->spreads && part->replica < group->replica_count &&
-        group->rests[part->replica] == 0) {
+    if (path_may_read(&group->path, part->replica)) {
         request->spread = true;
         request->to = part->replica;
     }
@@ -217,8 +216,8 @@ static bool ask_another(struct client_core *core, struct watch_part *part, wire_
 {
     const struct group *group = group_find(core, part->request->group);
     part->tried |= 1u << from;
-    for (wire_replica i = 0; group->spreads && i < group->replica_count; i++) {
-        if ((part->tried >> i & 1) != 0 || group->rests[i] != 0)
+    for (wire_replica i = 0; i < group->path.replica_count; i++) {
+        if ((part->tried >> i & 1) != 0 || !path_may_read(&group->path, i))
             continue;
         part->tried |= 1u << i;
         part->replica = i;
@@ -463,14 +462,6 @@ size_t client_core_watching(const struct client_core *core)
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */
-
-void watches_follow(struct client_core *core, struct group *group)
-{
-    struct request *request;
-    while ((request = TAILQ_FIRST(&group->watches)) != NULL && !request->spread &&
-           request->to != group->target)
-        request_enqueue(core, request);
-}
 
 void watches_evict(struct client_core *core)
 {

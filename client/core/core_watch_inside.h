@@ -61,8 +61,6 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
                     struct buf *payload);
 /* Fails the watch: tells the caller, and sends no more questions. */
 void watch_fail(struct client_core *core, struct watch *watch, enum client_reason reason);
-/* The group's target has answered a call: questions that wait at an earlier leader go there. */
-void watches_follow(struct client_core *core, struct group *group);
 /* The partition has refused the question, since its hash slots are not those that the client
  * expects. */
 void watch_moved(struct client_core *core, struct request *request);

@@ -1,4 +1,4 @@
-/* A follower forwards the calls of a client that cannot reach the leader (client/core/core_detour.c).
+/* A follower forwards the calls of a client that cannot reach the leader (client/core/path.h).
  *
  *     client --REQUEST--> follower --FORWARD--> leader
  *     client <--REPLY---- follower <-FORWARDED- leader

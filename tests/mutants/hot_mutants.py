@@ -19,6 +19,7 @@ HOT_MUTANTS: list[tuple[str, ...]] = [
      "unit-conductor"),
     ("hot: write passes its predecessor", "smr/applier/applier_batch.c", "command->gap != 0", "false", "hot keys"),
     ("hot: write ends out of turn", ORDER, "return request->call->earlier != NULL;", "return false;", CLIENT),
-    ("hot: unknown write is called failed", ORDER, "|= !proves_no_effect(", "&= !proves_no_effect(", CLIENT),
+    ("hot: unknown write is called failed", ORDER, "    if (is_refused)\n",
+     "    sends_note_unsent(&request->sends, serial);\n    if (is_refused)\n", CLIENT),
     ("hot: older group gets predecessors for ever", ORDER, "core->now + REFUSAL_LIFE", "0", CLIENT),
 ]

@@ -11,9 +11,10 @@ STALL_MUTANTS: list[tuple[str, ...]] = [("stall: " + name, *rest) for name, *res
      "if (m->asked.verdict == WIRE_VERDICT_BEHIND || evidence_is_refused(self, now))", "unit-smr"),
 
     # --- repetitions on a thin link -------------------------------------------------------------------
-    ("late answers leave the timeout of a send", REQUEST, "wire_time_min(2 * group->try_timeout,",
-     "wire_time_min(group->try_timeout,", "unit-client-core"),
-    ("timeout of a send never shrinks", REQUEST, "group->try_timeout / 2,", "group->try_timeout,", "unit-client-core"),
+    ("late answers leave the timeout of a send", "client/core/path.c", "wire_time_min(2 * self->try_timeout,",
+     "wire_time_min(self->try_timeout,", "unit-client-core"),
+    ("timeout of a send never shrinks", "client/core/path.c", "self->try_timeout / 2,", "self->try_timeout,",
+     "unit-client-core"),
     ("coordinator gives up on a partition that answers late", "server/coordinator/conductor_wait.c",
      "2 * per_send);", "0 * per_send);", "unit-conductor"),
     ("learner asks as often although answers come twice", LEARNER, "        back_off(self);\n", "", "unit-smr"),

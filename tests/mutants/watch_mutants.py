@@ -66,5 +66,5 @@ WATCH_MUTANTS: list[tuple[str, ...]] = [
     ("watch: the time-out counts the caller's time", "client/core/core_watch.c",
      "watch->deadline += core->now - watch->told_at;", "", "unit-client-core"),
     ("watch: RESET although another replica has the place", "client/core/core_watch.c",
-     "i = 0; group->spreads && i < group->replica_count; i++) {", "i = 0; false; i++) {", "unit-client-core"),
+     "i = 0; i < group->path.replica_count; i++) {", "i = 0; false; i++) {", "unit-client-core"),
 ]

@@ -690,7 +690,7 @@ enum {
     WIRE_CALL_URGENT = 32, /* beside HEDGED: a follower proposes the call although it reaches the leader */
 };
 
-/* Marks of a detour (client/core/core_detour.c). Programs up to commit 744dade refuse such a kind as MALFORMED. */
+/* Marks of a detour (client/core/path.h). Programs up to commit 744dade refuse such a kind as MALFORMED. */
 enum {
     WIRE_CALL_FORWARDED = 16,   /* on a kind: a follower passes the call on to its leader; any other replica refuses it */
     WIRE_REPLY_FORWARDED = 128, /* on the status of a REPLY: it is that leader's answer */
