@@ -341,8 +341,8 @@ enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locki
  * was not renewed in time. It waits only for a manual renewal that is due, and never past the moment when the lock is lost. */
 bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms);
 /* With true, a program that hangs loses the locks and leases that it begins from now on. Only madkv_lock_renew renews a
- * struct madkv_lock then, and other leases go on only during madkv_wait and blocking calls. A clone inherits the setting.
- * madkv_open sets it if the environment has MADKV_RENEWAL=manual. */
+ * struct madkv_lock then, and other leases go on only during madkv_wait and blocking calls. Watchers see each renewal
+ * as a put. A clone inherits the setting. madkv_open sets it if the environment has MADKV_RENEWAL=manual. */
 void madkv_set_manual_renewal(struct madkv *kv, bool is_manual);
 /* The fencing token: higher than that of each earlier holder of this lock. */
 uint64_t madkv_lock_token(const struct madkv_lock *lock);

@@ -136,7 +136,6 @@ static bool release(struct supervisor *self)
 /* A signal ends the wait and the program, after it has left the queue. */
 static enum madkv_outcome acquire(struct supervisor *self)
 {
-    madkv_set_manual_renewal(self->kv, false); /* MADKV_RENEWAL is meant for the command */
     const enum madkv_outcome outcome = madkv_lease_start(self->kv, self->what, &self->lease);
     while (outcome == MADKV_OK && (self->status.state == MADKV_LEASE_WAITING ||
                                    self->status.state == MADKV_LEASE_ENDING)) {

@@ -32,7 +32,7 @@ struct lease_config {
     struct span value; /* its value; copied. Of a lock: the holder's name, without random text */
     bool is_lock;      /* the lease waits until the key is absent */
     bool is_claim;     /* of a lease that is no lock: it fails unless the key is absent */
-    bool is_manual;    /* until it ends, each of its calls waits for lease_allow */
+    bool is_manual;    /* its calls wait for lease_allow until it ends, and renewals are writes */
     wire_time ttl;     /* TTL of the key, in whole milliseconds */
     wire_time wait;    /* time limit for getting the key; WIRE_NEVER: none; 0: one try */
     wire_time timeout; /* time limit of each call until then; 0: none */

@@ -88,8 +88,8 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
             place.cluster(3, 1, 3, network=net, manager_args=flags, server_args=flags) as cluster:
         end(cluster, "s0.0")
         cluster.restart("s0.0", ["--keys", directory])
-        execute(cluster.command("madkv-admin", "prefer", "s0.0"), timeout=links.LIMIT_S).ended_with(0)
-        wait_until("leading", lambda: cluster.leader("s0") == "s0.0", links.LIMIT_S)
+        cluster.wait_healthy(links.LIMIT_S)
+        execute(cluster.command("madkv-admin", "transfer", "s0.0"), timeout=links.LIMIT_S).ended_with(0)
         net.cut("1", ["0"], network.BOTH)
 
         def put(key, timeout):

@@ -19,7 +19,18 @@ C_FILES = "client/library_test client/fork_test client/program_test client/fake 
 # The released tests that may fail, and why.
 MAY_DIFFER = {
     "test_wheel_installs_from_a_git_url_and_runs_outside_the_tree": "It builds the release's own source.",
+    "test_library_says_its_release": "It expects the release's own version number.",
 }
+SETTINGS = {}   # that tools/docs/upgrading.md asks of the release's users
+if RELEASE == releases.FORMAT_9:
+    SETTINGS = {"MADKV_RENEWAL": "manual", "PYTHONWARNINGS": "ignore:this call is not part"}
+    MAY_DIFFER |= {
+        "test_transaction_from_stdin_is_done_whole_or_not_at_all": "It expects that `txn` refuses a scan, and 65 keys.",
+        "test_transaction_runs_again_only_when_nothing_was_written": "It expects that 65 keys are refused.",
+        "test_cancelled_calls_leave_the_async_client_usable": "It counts threads, and a lock starts one.",
+        "test_greenlets_run_while_others_wait": "It counts threads, too.",
+        "test_program_names_what_was_given_in_place_of_one_call": "The list of commands in a message has grown.",
+    }
 
 
 def test_released_tests_of_python_and_the_command_line_pass(place):
@@ -32,7 +43,7 @@ def test_released_tests_of_python_and_the_command_line_pass(place):
     write(f"{tree}/tools/build", "#!/bin/sh\n")
     files = filter(os.path.exists, (f"{tree}/tests/cluster/{name}_tests.py" for name in MODULES))
     done = execute([sys.executable, f"{tree}/tests/run", "-n2", "-k", f"not ({' or '.join(MAY_DIFFER)})", *files],
-                   joined=True, env={"MADKV_BUILD": "rel", "MADKV_NIGHTLY": "", "GIT_DIR": f"{tree}/.git"})
+                   joined=True, env={**SETTINGS, "MADKV_BUILD": "rel", "MADKV_NIGHTLY": "", "GIT_DIR": f"{tree}/.git"})
     print(done.stdout)
     passed = re.search(r"^(\d+) passed, 0 failed", done.stdout, re.MULTILINE)
     require(done.status == 0 and passed and int(passed[1]) > 50, "a released test failed, or too few ran")
@@ -44,7 +55,8 @@ def test_released_tests_of_the_c_library_pass(place):
     flags = execute("pkg-config --cflags --libs check libzmq libsodium libxxhash".split()).succeeded().split()
     execute(["cc", "-D_GNU_SOURCE", f"-I{old}.source", f"-I{old}", "-o", program := place.path("unit-client"),
              *(f"{old}.source/tests/unit/{name}.c" for name in C_FILES), f"{new}/libmadkv.so",
-             f"{old}/client/libclient.a", f"{old}/client/libclient_core.a", f"{old}/wire/libwire.a", *flags]).succeeded()
+             f"{old}/client/libclient.a", f"{old}/client/libclient_core.a", f"{old}/wire/libwire.a",
+             *flags]).succeeded()
     require(" T madkv_" not in execute(["nm", program]).succeeded(), "it has the release's own library")
     said = execute([program], joined=True, env={"LD_LIBRARY_PATH": new, "MADKV_CLIENT": f"{new}/madkv-client",
                                                 "CK_VERBOSITY": "verbose"}).stdout
