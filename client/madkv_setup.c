@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "client/net/cluster.h"
 #include "wire/auth/key_files.h"
 #include "wire/cli/words.h"
 
@@ -62,19 +63,13 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition)
     kv->net = client_net_new(&kv->config);
 }
 
-uint64_t client_service_home(const struct madkv *kv)
+struct client_cluster *client_service_open_cluster(const struct madkv *kv)
 {
-    return client_home_cluster(client_core_home(client_net_core(kv->net)));
+    return client_cluster_open(
+        &(struct client_net_config){.core = kv->config.core, .cache = kv->config.cache});
 }
 
-bool client_service_managers(struct madkv *kv, struct wire_writer *list)
+const struct client_service *client_service_of(const struct madkv *kv)
 {
-    const struct client_managers *known = client_core_managers(client_net_core(kv->net));
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
-    if (known->count == known->given_count)
-        return false;
-    size_t count = client_managers_order(known, addresses);
-    for (size_t i = 0; i < count; i++)
-        wire_write_format(list, "%s%s", i == 0 ? "" : ",", addresses[i]);
-    return true;
+    return &kv->service;
 }

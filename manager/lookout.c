@@ -7,6 +7,7 @@
 #include "actors/net/socket.h"
 #include "actors/os/thread.h"
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "manager/registration.h"
 #include "wire/cli/say.h"
 
@@ -38,13 +39,12 @@ struct lookout {
 static bool look(struct lookout *self, const struct registration *entry)
 {
     char line[REGISTRATION_LINE_BYTES];
-    enum wire_map_verdict verdict;
     struct wire_shape shape;
-    if (client_read_shape(&self->own, 1, false, MAP_MS, &verdict, &shape) != WIRE_OK)
+    if (client_read_shape(&self->own, 1, false, MAP_MS, &shape) != WIRE_OK)
         return false;
-    bool holds = verdict == WIRE_MAP_OK &&
+    bool holds = shape.map.cluster != 0 &&
                  registration_is_proven(&shape.map, buf_span(entry->body), entry->from, line);
-    if (verdict == WIRE_MAP_OK && !holds)
+    if (shape.map.cluster != 0 && !holds)
         wire_say_gated(&self->lines, clock_now(), "%s", line);
     wire_shape_free(&shape);
     return holds;

@@ -5,6 +5,7 @@
 #include "actors/net/places.h"
 #include "actors/os/process.h"
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -52,14 +53,13 @@ static void ask_for_shape(const struct founding *flags, const struct wire_seats 
                           struct wire_shape *shape)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
-    enum wire_map_verdict verdict;
     struct wire_shape answered = {0};
     for (uint32_t i = 0; i < managers->count; i++)
         addresses[i] = managers->seats[i].api;
-    bool fits = managers->count > 1 &&
-                client_read_shape(addresses, managers->count, false, SHAPE_MS, &verdict,
-                                  &answered) == WIRE_OK &&
-                is_described(flags, &answered);
+    bool fits =
+        managers->count > 1 &&
+        client_read_shape(addresses, managers->count, false, SHAPE_MS, &answered) == WIRE_OK &&
+        is_described(flags, &answered);
     wire_shape_free(fits ? shape : &answered);
     if (fits)
         *shape = answered;

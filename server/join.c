@@ -6,6 +6,7 @@
 #include "actors/net/places.h"
 #include "actors/os/random.h"
 #include "actors/runtime/actor.h"
+#include "client/net/cluster.h"
 #include "server/catch_up.h"
 #include "server/reach.h"
 #include "server/stored.h"
@@ -18,10 +19,9 @@ static struct joiner joiner; /* of this process; `next` NULL: it has not begun *
 
 static void read_shape(const struct node *node)
 {
-    enum wire_map_verdict verdict;
     wire_shape_free(&joiner.result.shape);
     joiner.result.error = client_read_shape(node->managers, node->manager_count, true,
-                                            joiner.timeout_ms, &verdict, &joiner.result.shape);
+                                            joiner.timeout_ms, &joiner.result.shape);
 }
 
 static void find_managers(struct node *node)
@@ -44,9 +44,11 @@ static void find_managers(struct node *node)
 
 static void read_plan(const struct node *node)
 {
-    joiner.result.error =
-        client_read_plan(node->managers, node->manager_count, joiner.shape.map.cluster, node->group,
-                         joiner.timeout_ms, &joiner.result.plan);
+    struct client_cluster *managers =
+        client_cluster_open_at(node->managers, node->manager_count, true, joiner.timeout_ms >= 0);
+    joiner.result.error = client_cluster_plan(managers, joiner.shape.map.cluster, node->group,
+                                              joiner.timeout_ms, &joiner.result.plan);
+    client_cluster_close(&managers);
 }
 
 static void register_disk(const struct node *node)
@@ -72,10 +74,12 @@ static void register_disk(const struct node *node)
 static void learn_places(const struct node *node, const struct wire_shape *shape)
 {
     struct wire_seats listed = {0};
+    struct client_cluster *managers =
+        client_cluster_open_at(node->managers, node->manager_count, false, true);
     if (shape->seats.count == 0 && /* older managers tell them only so */
-        client_read_moves(node->managers, node->manager_count, JOIN_MANAGERS_MS, &listed) ==
-            WIRE_DAMAGED)
+        client_cluster_moves(managers, JOIN_MANAGERS_MS, &listed) == WIRE_DAMAGED)
         wire_say_die(WIRE_EXIT_FAILED, "the managers' answer is malformed: it does not decode");
+    client_cluster_close(&managers);
     const struct wire_seats *seats = shape->seats.count == 0 ? &listed : &shape->seats;
     for (uint32_t i = 0; i < seats->count; i++) {
         if (seats->seats[i].number > 0)

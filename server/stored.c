@@ -5,6 +5,7 @@
 #include "actors/net/places.h"
 #include "actors/os/process.h"
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "server/coordinator/conductor.h"
 #include "wire/cli/say.h"
 

@@ -97,7 +97,7 @@ static void find_place(struct madkv *kv, const struct madkv_options *options, st
 {
     bool found;
     struct madkv_bytes value;
-    answer->problem = where_find(options, key, &answer->place);
+    answer->problem = where_find(kv, options->timeout_ms, key, &answer->place);
     answer->outcome = answer->problem == NULL ? MADKV_OK : MADKV_FAILED;
     answer->found = answer->place.leader[0] != '\0';
     if (answer->found &&

@@ -1,6 +1,7 @@
 #include "client/cli/dump_share.h"
 
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "client/net/service.h"
 #include "wire/base/figures.h"
 #include "wire/cli/say.h"
@@ -27,12 +28,16 @@ static bool read_share(const struct client_status *answer, struct dump_share *sh
 }
 
 /* A replica may lag behind a move, so the one that lacks most slots counts. */
-static bool ask_servers(const struct client_service *service, int64_t wait_ms,
-                        struct dump_share *share)
+static bool ask_servers(const struct madkv *kv, int64_t wait_ms, struct dump_share *share)
 {
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
     bool is_known = false;
-    client_status_many(service->texts, service->count, wait_ms, answers);
+    const struct client_service *service = client_service_of(kv);
+    struct client_cluster *cluster = client_service_open_cluster(kv);
+    struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
+    client_service_nodes(&service->core, client_cluster_id(cluster), nodes);
+    client_cluster_close(&cluster);
+    client_status_of(nodes, service->count, wait_ms, answers);
     for (size_t i = 0; i < service->count; i++) {
         struct dump_share told;
         if (read_share(&answers[i], &told) &&
@@ -48,10 +53,6 @@ static bool ask_servers(const struct client_service *service, int64_t wait_ms,
 const char *dump_share_find(struct madkv *kv, const struct madkv_options *options,
                             struct dump_share *share)
 {
-    struct client_service service;
-    const char *problem = client_service_parse(&service, NULL, options->server_addrs);
-    if (problem != NULL)
-        return problem;
     /* This waits for the servers as long as the user allows. Another partition refuses it. */
     enum madkv_outcome outcome =
         madkv_scan_with(kv, &(struct madkv_range){.limit = 1, .keys_only = true});
@@ -59,7 +60,7 @@ const char *dump_share_find(struct madkv *kv, const struct madkv_options *option
                       options->timeout_ms < (int64_t)TRIES * ANSWER_MS;
     int64_t wait_ms = is_hurried ? options->timeout_ms / TRIES + 1 : ANSWER_MS;
     for (int i = 0; i < TRIES && outcome != MADKV_HUNG_UP; i++) {
-        if (ask_servers(&service, wait_ms, share)) {
+        if (ask_servers(kv, wait_ms, share)) {
             client_service_call_partition(kv, share->partition);
             return NULL;
         }

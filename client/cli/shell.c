@@ -50,7 +50,6 @@ struct shell {
     char path[PATH_BYTES];        /* of the history; empty: it is not kept */
     char prompt[PROMPT_BYTES];    /* what stands before the cursor */
     struct wire_writer out;       /* what is about to be printed */
-    struct wire_writer managers;  /* of `options`, once they differ from the given ones */
     size_t pairs;                 /* of the scan at hand, shown so far */
     bool keys_only;               /* it shows no values */
     bool untimed;                 /* timing off */
@@ -155,24 +154,6 @@ static void renew_service(struct shell *self)
     if (madkv_clone(old, NULL, &self->kv) != MADKV_OK)
         wire_say_die(WIRE_EXIT_FAILED, "out of memory");
     madkv_close(&old);
-}
-
-/* The prompt, `status` and `where` ask the managers that the handle has found. */
-static void follow_managers(struct shell *self)
-{
-    struct wire_writer list = {0};
-    bool is_known = client_service_managers(self->kv, &list);
-    wire_write_raw(&list, span_of("", 1));
-    if (is_known && strcmp((const char *)list.data, self->options.manager_addrs) != 0) {
-        wire_writer_free(&self->managers);
-        self->managers = list;
-        self->options.manager_addrs = (const char *)list.data;
-        state_free(&self->state);
-        self->state = state_new(self->options.manager_addrs, NULL);
-    } else {
-        wire_writer_free(&list);
-    }
-    state_stay_with(self->state, client_service_home(self->kv));
 }
 
 /* From now on Ctrl-C ends a call: the library watches a pipe whose other end the handler closes. */
@@ -459,7 +440,6 @@ static void end_editing(struct shell *self)
 static void make_prompt(struct shell *self)
 {
     char state[STATE_TEXT_BYTES];
-    follow_managers(self);
     snprintf(self->prompt, sizeof self->prompt, "madkv %s> ", state_ask(self->state, state));
 }
 
@@ -487,7 +467,6 @@ static void take_line(struct shell *self)
         keep_history(self);
     }
     interrupted = 0;
-    follow_managers(self);
     do_line(self, text);
     free(text);
 }
@@ -502,7 +481,7 @@ int shell_run(const struct madkv_options *options)
     if (self.options.watched < 0)
         wire_say_die(WIRE_EXIT_FAILED, "cannot open /dev/null: %s", strerror(errno));
     open_service(&self);
-    self.state = state_new(options->manager_addrs, options->server_addrs);
+    self.state = state_new(self.kv);
     begin_editing(&self);
     while (!self.ended) {
         take_line(&self);
@@ -513,6 +492,5 @@ int shell_run(const struct madkv_options *options)
     madkv_close(&self.kv);
     close(self.options.watched);
     wire_writer_free(&self.out);
-    wire_writer_free(&self.managers);
     return WIRE_EXIT_OK;
 }

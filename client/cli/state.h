@@ -12,11 +12,9 @@
 
 struct state;
 
-/* The lists as the flags gave them, checked already; one is NULL. */
-struct state *state_new(const char *manager_addrs, const char *server_addrs);
+/* Of the handle's cluster. It may outlive the handle. */
+struct state *state_new(const struct madkv *kv);
 void state_free(struct state **state);
-/* From now on the nodes of any other cluster count as down; 0: all clusters count. */
-void state_stay_with(struct state *self, uint64_t cluster);
 /* Asks everybody: "ok", "1 down", "s0 stopped", "managers stopped", "no leader in s1". Returns
  * text. */
 const char *state_ask(struct state *self, char text[STATE_TEXT_BYTES]);

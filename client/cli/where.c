@@ -1,119 +1,104 @@
 #include "client/cli/where.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "client/net/service.h"
-#include "wire/base/figures.h"
 
 /* The replicas of the partition that owns the key. */
 struct owners {
-    uint64_t cluster;       /* theirs; 0: not known */
-    uint32_t partition;     /* theirs */
-    size_t count;           /* how many */
-    const char **addresses; /* by replica; room for all that there may be */
+    struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
+    size_t count;
+    size_t answers; /* how many have answered */
+    size_t leader;  /* index of the one that leads; `count` or more: none does */
 };
 
-/* The round of the ballot by which that replica leads; 0: it does not answer that it leads. */
-static uint64_t leading_round(const struct owners *owners, size_t replica,
-                              const struct client_status *answer)
+/* A leader may not have noticed yet that another one was elected, so the highest round counts. */
+static void ask_owners(struct owners *owners, int64_t wait_ms)
 {
-    const struct wire_sender *sender = &answer->sender;
-    const struct span figures = wire_writer_span(&answer->figures);
-    struct wire_figure round;
-    bool is_stranger = sender->group != owners->partition || sender->replica != replica ||
-                       (owners->cluster != 0 && sender->cluster != owners->cluster);
-    if (answer->error != WIRE_OK || is_stranger ||
-        !wire_figure_says(figures, "proposer.state", "leading") ||
-        !wire_figure_find(figures, "proposer.leader_round", &round))
-        return 0;
-    return round.number;
-}
-
-static void find_leader(const struct owners *owners, const struct client_status *answers,
-                        struct where_place *place)
-{
-    uint64_t highest = 1;
-    *place = (struct where_place){0};
-    snprintf(place->partition, sizeof place->partition, "s%u", (unsigned)owners->partition);
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
+    uint64_t highest = 0;
+    owners->leader = owners->count;
+    client_status_of(owners->nodes, owners->count, wait_ms, answers);
     for (size_t i = 0; i < owners->count; i++) {
-        uint64_t round = leading_round(owners, i, &answers[i]);
-        if (round < highest) /* another one was elected, and this one has not noticed yet */
-            continue;
-        highest = round;
-        wire_node_text(owners->partition, (wire_replica)i, place->leader);
-        snprintf(place->address, sizeof place->address, "%s", owners->addresses[i]);
+        const uint64_t round = status_number(&answers[i], "proposer.leader_round", 0);
+        if (answers[i].error == WIRE_OK && owners->answers++ == 0)
+            owners->nodes[0].group = answers[i].sender.group;
+        if (status_leads(&answers[i]) && round > highest &&
+            answers[i].sender.group == owners->nodes[0].group) {
+            highest = round;
+            owners->leader = i;
+            owners->nodes[i].replica = answers[i].sender.replica;
+        }
+        wire_writer_free(&answers[i].figures);
     }
-    if (place->leader[0] == '\0')
-        snprintf(place->text, sizeof place->text, "%s null", place->partition);
-    else
-        snprintf(place->text, sizeof place->text, "%s %s %s", place->partition, place->leader,
-                 place->address);
 }
 
-/* Returns the partition of the first server that answers; WIRE_GROUP_MANAGERS if none does. */
-static uint32_t partition_of(const struct client_status *answers, size_t count)
+/* A read also reaches a leader that this machine cannot connect to. */
+static size_t read_leader(struct client_cluster *cluster, uint32_t partition, struct span key,
+                          int64_t wait_ms)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (answers[i].error == WIRE_OK)
-            return answers[i].sender.group;
-    }
-    return WIRE_GROUP_MANAGERS;
+    struct buf *get = wire_kv_call_to_buf(&(struct wire_kv_call){.op = WIRE_KV_GET, .key = key});
+    const struct client_ask ask = {WIRE_CALL_READ, buf_span(get), wait_ms * WIRE_MS,
+                                   .of_partition = true, .partition = partition};
+    struct client_done done;
+    client_cluster_ask(cluster, &ask, 1, &done);
+    buf_unref(&get);
+    buf_unref(&done.result);
+    return done.outcome == CLIENT_OK ? done.leader : WIRE_NO_REPLICA;
 }
 
-/* Asks the managers, which *owners names, and puts the key's servers in their place. Returns NULL,
- * or what is wrong. */
-static const char *find_owners(struct span key, int64_t wait_ms, struct wire_shape *shape,
-                               struct owners *owners)
+static void describe(const struct owners *owners, struct where_place *place)
 {
-    enum wire_map_verdict verdict = WIRE_MAP_OK;
-    const struct wire_map *map = &shape->map;
-    if (client_read_shape(owners->addresses, owners->count, false, wait_ms, &verdict, shape) !=
-        WIRE_OK)
-        return "the managers do not answer, and only they know the partitions";
-    if (verdict != WIRE_MAP_OK)
+    const uint32_t partition = owners->nodes[0].group;
+    *place = (struct where_place){0};
+    snprintf(place->partition, sizeof place->partition, "s%u", (unsigned)partition);
+    snprintf(place->text, sizeof place->text, "%s null", place->partition);
+    if (owners->leader >= owners->count)
+        return;
+    wire_node_text(partition, owners->nodes[owners->leader].replica, place->leader);
+    snprintf(place->address, sizeof place->address, "%s", owners->nodes[owners->leader].address);
+    snprintf(place->text, sizeof place->text, "%s %s %s", place->partition, place->leader,
+             place->address);
+}
+
+static const char *find_by_shape(struct client_cluster *cluster, struct span key, int64_t wait_ms,
+                                 struct where_place *place)
+{
+    if (client_cluster_learn(cluster, wait_ms) == WIRE_NOT_FOUND)
         return "the managers have founded no cluster yet";
-    owners->cluster = map->cluster;
-    owners->partition = wire_shape_owner(shape, key);
-    owners->count = map->server_rf;
-    const struct wire_map_server *first = &map->servers[owners->partition * owners->count];
-    for (size_t i = 0; i < owners->count; i++)
-        owners->addresses[i] = first[i].address;
+    if (client_ask_stranger() != NULL || client_ask_refusal() != NULL)
+        return client_ask_stranger() != NULL ? client_ask_stranger() : client_ask_refusal();
+    struct wire_shape shape = client_cluster_shape(cluster);
+    struct owners owners = {.count = shape.map.server_rf};
+    if (shape.map.cluster == 0)
+        return "the managers do not answer, and only they know the partitions";
+    for (size_t i = 0; i < owners.count; i++)
+        owners.nodes[i] = client_node_of(&shape, wire_shape_owner(&shape, key), (wire_replica)i);
+    ask_owners(&owners, wait_ms);
+    if (owners.leader == owners.count && owners.answers > 0)
+        owners.leader = read_leader(cluster, owners.nodes[0].group, key, wait_ms);
+    describe(&owners, place);
+    wire_shape_free(&shape);
     return NULL;
 }
 
-/* Asks the servers. managed: their partition is known. Returns NULL, or what is wrong. */
-static const char *ask_owners(struct owners *owners, int64_t wait_ms, bool managed,
-                              struct where_place *place)
-{
-    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
-    client_status_many(owners->addresses, owners->count, wait_ms, answers);
-    if (!managed)
-        owners->partition = partition_of(answers, owners->count);
-    bool is_known = owners->partition != WIRE_GROUP_MANAGERS;
-    if (is_known)
-        find_leader(owners, answers, place);
-    for (size_t i = 0; i < owners->count; i++)
-        wire_writer_free(&answers[i].figures);
-    return is_known ? NULL : "no server answers";
-}
-
-const char *where_find(const struct madkv_options *service, struct span key,
+const char *where_find(const struct madkv *kv, int64_t timeout_ms, struct span key,
                        struct where_place *place)
 {
-    const int64_t wait_ms = service->timeout_ms > 0 ? service->timeout_ms : WHERE_WAIT_MS;
-    const bool managed = service->manager_addrs != NULL;
-    struct client_service given;
-    struct wire_shape shape = {0};
-    const char *problem =
-        client_service_parse(&given, service->manager_addrs, service->server_addrs);
-    if (problem != NULL)
+    const int64_t wait_ms = timeout_ms > 0 ? timeout_ms : WHERE_WAIT_MS;
+    const struct client_core_config *service = &client_service_of(kv)->core;
+    struct client_cluster *cluster = client_service_open_cluster(kv);
+    struct owners owners = {.count = service->server_count};
+    client_service_nodes(service, client_cluster_id(cluster), owners.nodes);
+    const char *problem = owners.count == 0 ? find_by_shape(cluster, key, wait_ms, place) : NULL;
+    client_cluster_close(&cluster);
+    if (owners.count == 0)
         return problem;
-    struct owners owners = {.count = given.count, .addresses = given.texts};
-    problem = managed ? find_owners(key, wait_ms, &shape, &owners) : NULL;
-    if (problem == NULL)
-        problem = ask_owners(&owners, wait_ms, managed, place);
-    wire_shape_free(&shape);
-    return problem;
+    ask_owners(&owners, wait_ms);
+    if (owners.answers == 0)
+        return "no server answers";
+    describe(&owners, place);
+    return NULL;
 }

@@ -72,6 +72,8 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->follows = config->follows;
     client_home_init(&core->home, config->follows != 0 ? config->follows : config->cluster, config->takes_any_cluster);
     core->is_eager = core->doubts_map = config->is_eager && !core->fixed;
+    core->follows_no_restore = config->follows_no_restore;
+    core->is_tool = config->is_tool;
     core->keeps_list = config->keeps_list;
     core->refresh_due = config->follows != 0 ? 0 : WIRE_NEVER;
     core->fixed_partition = config->partition;
@@ -244,6 +246,7 @@ void core_begin(struct client_core *core, wire_time now, struct client_out *out)
     assert(core->out == NULL && now >= core->now);
     core->now = now;
     core->out = out;
+    core->proven = WIRE_NO_REPLICA;
 }
 
 /* Sends what can be sent now. Routing first: it may add groups and requests. */
@@ -286,19 +289,25 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
                          struct client_out *out)
 {
     assert(ask->kind == WIRE_CALL_READ || ask->kind == WIRE_CALL_PLAIN ||
-           (ask->kind == WIRE_CALL_WRITE && ask->of_partition));
+           (ask->kind == WIRE_CALL_TOPOLOGY) != ask->of_partition);
     assert(!core->fixed && ask->timeout >= 0);
     if (core->closed || core->call_count >= CLIENT_CALLS_MAX)
         return 0;
     core_begin(core, now, out);
     struct call *call = call_new(
         core, &(struct client_call){.value = ask->body, .timeout = ask->timeout, .context = ask->context});
-    call->is_ask = call->outwaits_others = true;
+    call->is_ask = true;
+    call->outwaits_others = !core->is_tool;
+    call->session = ask->session;
+    call->number = ask->number;
     call->kind = ask->kind;
     call->may_wait = ask->may_wait;
     call->group = ask->of_partition ? ask->partition : WIRE_GROUP_MANAGERS;
     uint64_t id = call->id;
-    route_call(core, call);
+    if (ask->kind == WIRE_CALL_TOPOLOGY)
+        shape_await(core, call);
+    else
+        route_call(core, call);
     core_finish(core);
     return id;
 }
@@ -315,17 +324,11 @@ void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, st
 static bool is_reply_of(const struct client_core *core, const struct group *group,
                         const struct wire_message *message)
 {
-    const struct wire_sender *sender = &message->sender;
-    if (message->type != WIRE_MESSAGE_REPLY || home_is_left_over(core, group->id, sender))
+    enum client_sender sender = home_judge(core, group->id, WIRE_NO_REPLICA, &message->sender);
+    if (message->type != WIRE_MESSAGE_REPLY || sender == CLIENT_SENDER_LEFT_OVER)
         return false;
     /* Whoever is there instead of who was meant may be of any group and cluster, and says just that. */
-    if (message->reply.status == WIRE_STATUS_WRONG_GROUP)
-        return true;
-    if (sender->group != (core->fixed ? core->fixed_partition : group->id))
-        return false;
-    /* Managers speak without a cluster id until it is founded. */
-    return group == &core->managers || core_addressee(core) == 0 || sender->cluster == 0 ||
-           sender->cluster == core_addressee(core);
+    return sender != CLIENT_SENDER_STRANGER || message->reply.status == WIRE_STATUS_WRONG_GROUP;
 }
 
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
@@ -335,7 +338,7 @@ void client_core_receive(struct client_core *core, wire_time now, struct client_
     struct group *group = group_find(core, from.group);
     if (group == &core->managers && message->type == WIRE_MESSAGE_STATUS &&
         message->sender.group == WIRE_GROUP_MANAGERS) {
-        seats_learn(core, from.replica, message);
+        seats_learn(core, from.replica, &message->sender, buf_span(message->payload));
     } else if (group == NULL || from.replica >= group->path.replica_count ||
                !is_reply_of(core, group, message)) {
         core->counters.strangers++;
@@ -490,6 +493,11 @@ const struct wire_shape *client_core_shape(const struct client_core *core)
 int client_core_partition(const struct client_core *core, struct span key)
 {
     return core->server_groups == 0 ? -1 : (int)route_group_of_key(core, key);
+}
+
+bool client_core_has_managers(const struct client_core *core)
+{
+    return !core->fixed;
 }
 
 const struct client_managers *client_core_managers(const struct client_core *core)

@@ -71,6 +71,8 @@ struct client_core_config {
     uint64_t cluster;            /* of a client: the one that its user expects; 0: the first one that answers */
     bool takes_any_cluster;      /* of a client: it joins whichever cluster answers */
     bool is_eager;               /* of a client: it reaches its cluster, and follows it, before its first call */
+    bool follows_no_restore;     /* of a client: it stays with its cluster even then */
+    bool is_tool;                /* it works for client/net/cluster.h, and only while an ask is open */
     bool keeps_list;             /* the transport has one connection for each given manager: none is added */
 };
 
@@ -93,13 +95,15 @@ struct client_call {
 };
 
 /* A call as it is, on the managers or on one partition: for those who speak another language than put and get.
- * It outwaits other clusters, as a client_call can. */
+ * Except a tool's, it outwaits other clusters, as a client_call can. */
 struct client_ask {
-    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE */
+    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE, PAUSE or RESUME; on the managers also
+                               * TOPOLOGY, which ends once the core has their present shape */
     struct span body;         /* the command or query; copied */
     wire_time timeout;        /* give up that long after submit; 0: never */
     bool of_partition;        /* it is not for the managers, but for ... */
     uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
+    uint64_t session, number; /* of PAUSE and RESUME: see enum wire_call_kind */
     bool may_wait;            /* for long. Such writes have sessions of their own, so that they never fill the others' window */
     void *context;            /* handed back with the end of the call */
 };
@@ -135,6 +139,7 @@ enum client_outcome {
     X(PREFIX, "the prefix of this client's right does not cover the call")                         \
     X(KEY, "the service refuses this client's key, or requires one")                               \
     X(OTHER_CLUSTER, "the addresses lead to another cluster")                                      \
+    X(NOT_FOUNDED, "the managers have no cluster yet")                                             \
     X(CLOSED, "the client was closed")
 
 enum client_reason {
@@ -148,7 +153,9 @@ struct client_done {
     uint64_t call;               /* what submit returned */
     void *context;               /* as it was given */
     bool is_ask;                 /* of client_core_ask: result is the answer as it is */
-    enum wire_kv_op op;          /* else: which it was */
+    uint64_t session;            /* of such a call that is OK: that field of the reply ... */
+    wire_replica leader;         /* ... and the leader that it names */
+    enum wire_kv_op op;          /* of any other call: which it was */
     enum client_outcome outcome; /* of reads never UNKNOWN */
     enum client_reason reason;   /* NONE if OK */
     bool found;                  /* OK: was there a value; of a SCAN that ended early: is there more behind it */
@@ -247,6 +254,8 @@ const struct wire_map *client_core_map(const struct client_core *core);
 const struct wire_shape *client_core_shape(const struct client_core *core);
 /* The partition that calls for this key go to; -1: there is no map yet. */
 int client_core_partition(const struct client_core *core, struct span key);
+/* Returns false if it was given servers in their place. */
+bool client_core_has_managers(const struct client_core *core);
 /* The managers' addresses. Good until the next event. */
 const struct client_managers *client_core_managers(const struct client_core *core);
 /* How new the shape is. */
@@ -271,6 +280,15 @@ const struct client_home *client_core_home(const struct client_core *core);
  * that connection, and resolves its address again. */
 bool client_core_is_wrong_node(const struct client_core *core, struct client_endpoint from,
                                const struct wire_message *message);
+/* A STATUS that a tool has asked for over a connection of its own. */
+struct client_heard {
+    const char *address;       /* where it was asked */
+    struct wire_sender sender; /* who answered */
+    struct span figures;       /* the answer */
+    wire_time asked;           /* when the question left */
+};
+/* Learns from it which cluster serves, and where its managers are. No call may be open. */
+void client_core_hear_status(struct client_core *core, wire_time now, const struct client_heard *status);
 /* Returns true if closing the connection to that endpoint would leave a write in doubt. */
 bool client_core_awaits_write(struct client_core *core, struct client_endpoint endpoint);
 

@@ -55,7 +55,8 @@ void denied_group(struct client_core *core, uint32_t group, bool may_be_other)
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         uint64_t id = call->id;
-        bool waits = may_be_other && call->outwaits_others;
+        bool waits = (may_be_other && call->outwaits_others) ||
+                     (call->is_ask && call->group != group && group != WIRE_GROUP_MANAGERS);
         if (!waits && (call->request == NULL || call->request->group == group))
             call_fail(core, call, CLIENT_REASON_KEY);
         call = call_behind(core, id);

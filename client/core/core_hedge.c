@@ -49,8 +49,9 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
 static bool may_copy(const struct client_core *core, const struct group *group,
                      const struct request *request)
 {
-    if (request_sending_time(request) > 0)
-        return false;
+    if (request_sending_time(request) > 0 || request->kind == WIRE_CALL_PAUSE ||
+        request->kind == WIRE_CALL_RESUME)
+        return false; /* a late copy would pause the group again */
     return request->kind != WIRE_CALL_WRITE || request_is_in_doubt(request) ||
            (session_is_current(group, request) &&
             core->now - group->sessions[request->may_wait].seen < IDLE_AFTER);

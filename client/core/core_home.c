@@ -65,26 +65,25 @@ void home_meet(struct client_core *core, uint64_t cluster)
 }
 
 /* Returns the cluster that a manager's STATUS names; `own` if it lacks the figure. */
-static uint64_t cluster_of_status(const struct wire_message *status, uint64_t own)
+static uint64_t cluster_of_status(struct span figures, uint64_t own)
 {
     struct wire_figure cluster;
-    return wire_figure_find(buf_span(status->payload), "map.cluster", &cluster) ? cluster.number
-                                                                                : own;
+    return wire_figure_find(figures, "map.cluster", &cluster) ? cluster.number : own;
 }
 
-bool home_judge_status(struct client_core *core, const struct wire_message *status)
+bool home_judge_status(struct client_core *core, struct span figures)
 {
-    uint64_t cluster = cluster_of_status(status, core->home.lineage.ids[0]);
+    uint64_t cluster = cluster_of_status(figures, core->home.lineage.ids[0]);
     if (client_home_admits(&core->home, cluster)) {
-        if (cluster_of_status(status, 0) != 0)
+        if (cluster_of_status(figures, 0) != 0)
             client_home_hear(&core->home);
         return true;
     }
     if (core->follows != 0 || cluster == 0)
         return false;
     client_home_meet(&core->home, core->now, cluster);
-    if (!client_home_judge(&core->home, core->now,
-                           wire_origin_of_figures(buf_span(status->payload)))) {
+    if (core->follows_no_restore ||
+        !client_home_judge(&core->home, core->now, wire_origin_of_figures(figures))) {
         home_meet(core, cluster);
         return false;
     }
@@ -106,12 +105,15 @@ void home_hear_server(struct client_core *core, const struct wire_sender *sender
 
 /* --- another node ----------------------------------------------------------------------------- */
 
-bool home_is_left_over(const struct client_core *core, uint32_t group,
-                       const struct wire_sender *sender)
+enum client_sender home_judge(const struct client_core *core, uint32_t group, wire_replica replica,
+                              const struct wire_sender *sender)
 {
-    return group != WIRE_GROUP_MANAGERS && sender->group == group &&
-           sender->cluster == core->shape.map.cluster &&
-           sender->incarnation < core->shape.lifecycles[group].incarnation;
+    struct client_node meant = {.cluster = core_addressee(core),
+                                .group = core->fixed ? core->fixed_partition : group,
+                                .replica = replica};
+    if (group != WIRE_GROUP_MANAGERS)
+        meant.incarnation = core->shape.lifecycles[group].incarnation;
+    return client_sender_judge(meant, sender, span_of(NULL, 0));
 }
 
 bool home_is_meant(const struct client_core *core, uint32_t group, const struct wire_sender *sender)
@@ -119,7 +121,7 @@ bool home_is_meant(const struct client_core *core, uint32_t group, const struct 
     uint64_t cluster = core_addressee(core);
     if (core->fixed) /* the user chose the partition: its refusal is final */
         return cluster == 0 || sender->cluster == cluster;
-    return sender->group == group && (group == WIRE_GROUP_MANAGERS || sender->cluster == cluster);
+    return home_judge(core, group, WIRE_NO_REPLICA, sender) != CLIENT_SENDER_STRANGER;
 }
 
 bool client_core_is_wrong_node(const struct client_core *core, struct client_endpoint from,
@@ -128,11 +130,13 @@ bool client_core_is_wrong_node(const struct client_core *core, struct client_end
     const struct wire_sender *sender = &message->sender;
     if (!home_is_meant(core, from.group, sender))
         return true;
+    const enum client_sender server = home_judge(core, from.group, from.replica, sender);
     if (from.group != WIRE_GROUP_MANAGERS)
         return !core->fixed &&
-               (sender->replica != from.replica || home_is_left_over(core, from.group, sender));
+               (server == CLIENT_SENDER_STRANGER || server == CLIENT_SENDER_LEFT_OVER);
     return message->type == WIRE_MESSAGE_STATUS &&
-           !client_home_admits(&core->home, cluster_of_status(message, core->home.lineage.ids[0]));
+           !client_home_admits(&core->home, cluster_of_status(buf_span(message->payload),
+                                                              core->home.lineage.ids[0]));
 }
 
 bool client_core_awaits_write(struct client_core *core, struct client_endpoint endpoint)

@@ -34,6 +34,7 @@
 #include <sys/queue.h>
 
 #include "client/core/path.h"
+#include "client/core/sender.h"
 #include "client/core/sends.h"
 
 /* Which queue of its group a request is in. */
@@ -62,8 +63,8 @@ struct request {
     enum wire_call_kind kind;     /* as on the wire */
     struct call *call;            /* of CALL and PAGE: whose */
     struct watch *watch;          /* of WATCH: whose */
-    uint32_t part;                /* of PAGE and WATCH: which part */
-    uint64_t share;               /* likewise: that it names */
+    uint32_t part;                /* of PAGE and WATCH: which part; of MAP: which question */
+    uint64_t share;               /* of PAGE and WATCH: that it names */
     uint32_t group;               /* where it goes */
     uint32_t place;               /* index in core->requests; part of every tag */
     struct buf *payload;          /* the machine's command or query; one reference */
@@ -162,6 +163,7 @@ struct call {
     struct call *earlier;    /* the unfinished call before it on its key, or NULL */
     struct call *later;      /* likewise, the one after it */
     bool may_wait;           /* of an ask: as submitted */
+    uint64_t session, number; /* likewise */
     bool homeless;           /* waits for a map */
     struct request *request; /* of all but SCAN, once routed; of an ask always */
     struct scan *scan;       /* of SCAN, once routed */
@@ -197,6 +199,8 @@ struct client_core {
     struct client_managers list; /* the managers, or the fixed servers */
     uint64_t follows;      /* see config */
     bool is_eager;         /* see config */
+    bool follows_no_restore; /* see config */
+    bool is_tool;          /* see config */
     bool keeps_list;       /* see config */
     bool fixed;            /* no managers: the addresses are the only partition's */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
@@ -207,6 +211,7 @@ struct client_core {
 
     wire_time now;          /* of the event at hand */
     struct client_out *out; /* effects of the event at hand */
+    wire_replica proven;    /* that event has brought the shape over this connection; else WIRE_NO_REPLICA */
 
     struct group managers;  /* unused if fixed */
     struct group **servers; /* by partition, also of those that are not in use any more */
@@ -383,7 +388,7 @@ void reply_receive(struct client_core *core, struct group *group, wire_replica h
 /* While there is trouble with the managers, asks all of them for the others' addresses, now and then. */
 void seats_advance(struct client_core *core);
 /* A manager's answer. */
-void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status);
+void seats_learn(struct client_core *core, wire_replica from, const struct wire_sender *sender, struct span figures);
 /* A server has named the managers. */
 void seats_take_summary(struct client_core *core, const struct wire_summary *summary);
 /* A shape has come: takes the managers that were moved, and asks for those that the list may lack. */
@@ -401,11 +406,11 @@ void home_meet(struct client_core *core, uint64_t cluster);
 /* Returns a sentence that names the client's cluster and the other one; one reference. */
 struct buf *home_explain(const struct client_core *core);
 /* Returns true if a manager's STATUS is of the client's cluster, or of a restore that the client now follows. */
-bool home_judge_status(struct client_core *core, const struct wire_message *status);
+bool home_judge_status(struct client_core *core, struct span figures);
 /* A message has come over the connection to a server. */
 void home_hear_server(struct client_core *core, const struct wire_sender *sender);
-/* Returns true for a server of an earlier incarnation of that partition, which was left running. */
-bool home_is_left_over(const struct client_core *core, uint32_t group, const struct wire_sender *sender);
+/* Judges the sender of a REPLY from that group. replica: WIRE_NO_REPLICA for any. */
+enum client_sender home_judge(const struct client_core *core, uint32_t group, wire_replica replica, const struct wire_sender *sender);
 /* Returns true if the sender is of the group that was meant, and not another process at its address. */
 bool home_is_meant(const struct client_core *core, uint32_t group, const struct wire_sender *sender);
 
@@ -477,10 +482,12 @@ void shape_advance(struct client_core *core);
 wire_time shape_deadline(const struct client_core *core);
 /* There is a sign that it is. */
 void shape_doubt(struct client_core *core);
+/* The call waits for a shape that is asked for now. */
+void shape_await(struct client_core *core, struct call *call);
 /* A server has answered WRONG_GROUP: the shape is asked for after a pause, which grows with each round. */
 void shape_refused(struct client_core *core);
-/* The answer to the MAP request, which it frees or sends again. last: it is of the last send. */
-void shape_answered(struct client_core *core, struct request *request, bool last, struct span answer);
+/* The answer to the MAP request, which it frees or sends again. last: it is of the last send. hop: it came from there. */
+void shape_answered(struct client_core *core, struct request *request, bool last, wire_replica hop, struct span answer);
 /* Routes by *shape from now on, and takes it. asked: it is at least as new as of then. */
 void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time asked);
 /* A manager did not understand the MAP request. True: it is asked again, as an older one knows it. */

@@ -41,7 +41,7 @@ wire_time refresh_deadline(const struct client_core *core)
         return self->asked + HOLD_PATIENCE;
     if (seeks_managers(core))
         return self->asked + CLIENT_REFRESH_BUSY;
-    if (core->follows != 0 || (core->last_call == 0 && !core->is_eager))
+    if (core->follows != 0 || core->is_tool || (core->last_call == 0 && !core->is_eager))
         return WIRE_NEVER;
     bool has_calls = self->calls != core->last_call && !self->is_plain;
     bool is_busy =
@@ -77,7 +77,8 @@ static void end_hold(struct client_core *core)
 static void judge_hold(struct client_core *core)
 {
     struct refresh *self = &core->refresh;
-    if (core->now - self->asked > TABLE_LIFE && core->follows == 0 && core->server_groups > 1) {
+    if (core->now - self->asked > TABLE_LIFE && !core->is_tool && core->follows == 0 &&
+        core->server_groups > 1) {
         if (self->held_since != 0) /* a slow event loop begins a hold in each of its turns */
             self->released = self->calls;
         self->held_since = core->now;

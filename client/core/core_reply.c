@@ -66,7 +66,8 @@ static void ok_open(struct client_core *core, const struct answer *answer)
 
 static void ok_ask(struct client_core *core, const struct answer *answer)
 {
-    struct client_done done = {.result = buf_ref(answer->message->payload)};
+    struct client_done done = {.session = answer->message->reply.session, .leader = answer->reply.leader,
+                               .result = buf_ref(answer->message->payload)};
     call_end(core, answer->request->call, CLIENT_OK, CLIENT_REASON_NONE, &done);
 }
 
@@ -74,7 +75,7 @@ static void on_ok(struct client_core *core, const struct answer *answer)
 {
     core->counters.late += !answer->last;
     if (answer->request->purpose == REQUEST_FOR_MAP) {
-        shape_answered(core, answer->request, answer->last, payload_of(answer));
+        shape_answered(core, answer->request, answer->last, answer->reply.hop, payload_of(answer));
         return;
     }
     if (answer->last && answer->group != &core->managers) {

@@ -27,6 +27,8 @@ static void start_ask(struct client_core *core, struct call *call)
 {
     call->request = request_new(core, REQUEST_FOR_ASK, call->kind, call->group, buf_copy(call->value));
     call->request->may_wait = call->may_wait;
+    call->request->session = call->session;
+    call->request->number = call->number;
     call->request->call = call;
     request_enqueue(core, call->request);
 }
@@ -64,7 +66,12 @@ void route_call(struct client_core *core, struct call *call)
 {
     assert(call->earlier == NULL && !call->homeless);
     if (call_is_for_managers(call)) {
-        start_ask(core, call);
+        if (call->kind == WIRE_CALL_TOPOLOGY)
+            call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE, NULL);
+        else if (call->request == NULL)
+            start_ask(core, call);
+        else
+            request_enqueue(core, call->request);
         return;
     }
     if (core->server_groups == 0 || core->moving) {

@@ -86,13 +86,14 @@ static wire_time silent_since(const struct client_core *core)
     return is_stuck || group->path.state == PATH_RELAYED ? core->now - 2 * ASK_EVERY : -1;
 }
 
-void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status)
+void seats_learn(struct client_core *core, wire_replica from, const struct wire_sender *sender,
+                 struct span figures)
 {
     if (core->keeps_list)
         return;
-    if (home_judge_status(core, status)) {
-        client_managers_heard(&core->list, from, status->sender.replica, core->now);
-        client_managers_read_status(&core->list, buf_span(status->payload), silent_since(core));
+    if (home_judge_status(core, figures)) {
+        client_managers_heard(&core->list, from, sender->replica, core->now);
+        client_managers_read_status(&core->list, figures, silent_since(core));
     } else {
         client_managers_disown(&core->list, from);
     }
@@ -116,4 +117,34 @@ wire_replica seats_hear_reply(struct client_core *core, wire_replica from,
         return WIRE_NO_REPLICA;
     wire_replica place = client_managers_place(&core->list, reply->reply.leader);
     return place == WIRE_NO_REPLICA ? CLIENT_MANAGER_PLACES : place;
+}
+
+/* A chain's head says that it leads even if it has lost its members and the managers. A server that
+ * reaches the managers knows where they are, which counts only while none of them answers. */
+void client_core_hear_status(struct client_core *core, wire_time now,
+                             const struct client_heard *status)
+{
+    const uint64_t cluster = client_sender_cluster(&status->sender, status->figures);
+    struct wire_figure reaches, epoch;
+    const bool tells = wire_figure_find(status->figures, "topology.managers_reachable", &reaches);
+    bool are_silent = !core->fixed;
+    assert(core->call_count == 0 && now >= core->now);
+    core->now = now;
+    if (cluster != 0 && core->home.lineage.ids[0] == 0)
+        home_enter(core, cluster);
+    for (wire_replica i = 0; i < core->list.count && !core->fixed; i++) {
+        if (status->sender.group == WIRE_GROUP_MANAGERS &&
+            strcmp(core->list.places[i].address, status->address) == 0)
+            seats_learn(core, i, &status->sender, status->figures);
+        are_silent &= core->list.places[i].heard < status->asked;
+    }
+    if (cluster != core->home.lineage.ids[0])
+        return;
+    if (wire_figure_says(status->figures, "proposer.state", "leading") &&
+        !(tells && reaches.number == 0 && wire_figure_find(status->figures, "chain.epoch", &epoch)))
+        client_home_note_served(&core->home, status->asked);
+    if (are_silent && tells && reaches.number != 0) {
+        client_managers_read_status(&core->list, status->figures, status->asked);
+        seats_fit_group(core);
+    }
 }

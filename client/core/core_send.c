@@ -59,8 +59,17 @@ static void ping_for_watches(struct client_core *core, struct group *group)
  * it without a leader. */
 static bool may_spread(const struct client_core *core, const struct request *request)
 {
-    return request->kind == WIRE_CALL_READ && !request->is_for_leader &&
+    return request->kind == WIRE_CALL_READ && !core->is_tool && !request->is_for_leader &&
            (!request->spread || core->shape.map.protocol == WIRE_PROTOCOL_CHAIN);
+}
+
+/* Managers obey an order whichever cluster it was meant for, and only their shape names theirs. */
+static bool lacks_proof(const struct client_core *core, const struct request *request)
+{
+    const struct path *path = &core->managers.path;
+    return core->is_tool && request->call != NULL && call_is_for_managers(request->call) &&
+           client_home_cluster(&core->home) != 0 &&
+           core->proven != path_next_hop(path, path->target);
 }
 
 static void send_request(struct client_core *core, struct group *group, struct request *request)
@@ -68,6 +77,10 @@ static void send_request(struct client_core *core, struct group *group, struct r
     struct path *path = &group->path;
     wire_replica reader = WIRE_NO_REPLICA, trial = WIRE_NO_REPLICA;
     request_hold(core, request);
+    if (lacks_proof(core, request)) {
+        shape_await(core, request->call);
+        return;
+    }
     if (request->purpose == REQUEST_FOR_MAP)
         shape_aim(request, path->target);
     if (may_spread(core, request))

@@ -51,25 +51,32 @@ static bool may_have_moved(const struct client_core *core)
     return false;
 }
 
-static struct buf *question(bool is_plain)
+/* From the newest to the oldest. Only tools need SHOW, which names the protocol. */
+enum question { QUESTION_SHAPE, QUESTION_SHOW, QUESTION_MAP };
+
+static void set_question(struct request *request, enum question question)
 {
     struct wire_writer bytes = {0};
-    if (is_plain)
-        wire_map_call_encode(&(struct wire_map_call){.op = WIRE_MAP_GET}, &bytes);
-    else
+    const struct wire_map_call plain = {.op = question == QUESTION_SHOW ? WIRE_MAP_SHOW
+                                                                        : WIRE_MAP_GET};
+    if (question == QUESTION_SHAPE)
         wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &bytes);
-    struct buf *payload = wire_writer_take(&bytes);
+    else
+        wire_map_call_encode(&plain, &bytes);
+    request->part = question;
+    buf_unref(&request->payload);
+    request->payload = wire_writer_take(&bytes);
     wire_writer_free(&bytes);
-    return payload;
 }
 
-/* Sets the request to MAP (plain) or SHAPE. Returns true if it was plain before. */
-static bool set_question(struct request *request, bool is_plain)
+/* Ends the calls that only ask for the shape. All others wait for a better answer. */
+static void fail_askers(struct client_core *core, enum client_reason reason)
 {
-    bool was_plain = wire_shape_op_of(buf_span(request->payload)) != WIRE_SHAPE_GET;
-    buf_unref(&request->payload);
-    request->payload = question(is_plain);
-    return was_plain;
+    for (struct call *call = TAILQ_FIRST(&core->calls), *next; call != NULL; call = next) {
+        next = TAILQ_NEXT(call, link);
+        if (call->kind == WIRE_CALL_TOPOLOGY)
+            call_fail(core, call, reason);
+    }
 }
 
 static wire_time refresh_period(const struct client_core *core)
@@ -101,19 +108,32 @@ void shape_advance(struct client_core *core)
         (core->now < core->map_not_before || !may_have_moved(core)))
         return;
     core->map_request =
-        request_new(core, REQUEST_FOR_MAP, WIRE_CALL_READ, WIRE_GROUP_MANAGERS, question(false));
+        request_new(core, REQUEST_FOR_MAP, WIRE_CALL_READ, WIRE_GROUP_MANAGERS, NULL);
+    set_question(core->map_request, QUESTION_SHAPE);
     core->map_request->first_sent = core->now;
     request_enqueue(core, core->map_request);
+}
+
+void shape_await(struct client_core *core, struct call *call)
+{
+    if (core->map_request != NULL)
+        request_free(core, &core->map_request);
+    route_make_homeless(core, call);
+    core->map_not_before = core->now;
+    shape_advance(core);
 }
 
 /* Falls back to the plain map, unless the shape has changed: then a manager that knows no SHAPE is
  * out of date. */
 bool shape_ask_plainly(struct client_core *core, struct request *request)
 {
-    if (core->shape.orders > 0 || set_question(request, true)) {
-        set_question(request, false);
+    if (core->shape.orders > 0 || request->part == QUESTION_MAP) {
+        if (core->server_groups == 0)
+            fail_askers(core, CLIENT_REASON_REFUSED);
+        set_question(request, QUESTION_SHAPE);
         return false;
     }
+    set_question(request, core->is_tool ? request->part + 1 : QUESTION_MAP);
     request_enqueue(core, request);
     return true;
 }
@@ -122,7 +142,7 @@ bool shape_ask_plainly(struct client_core *core, struct request *request)
 void shape_aim(struct request *request, wire_replica to)
 {
     if (request->sends.first != 0 && request->to != to)
-        set_question(request, false);
+        set_question(request, QUESTION_SHAPE);
 }
 
 void shape_doubt(struct client_core *core)
@@ -387,7 +407,7 @@ static enum client_trouble judge_shape(const struct client_core *core,
     return is_before_rebuild ? CLIENT_TROUBLE_STRANGE : CLIENT_TROUBLE_NONE;
 }
 
-void shape_answered(struct client_core *core, struct request *request, bool last,
+void shape_answered(struct client_core *core, struct request *request, bool last, wire_replica hop,
                     struct span answer)
 {
     struct wire_shape shape = {0};
@@ -401,15 +421,19 @@ void shape_answered(struct client_core *core, struct request *request, bool last
         client_home_hear(&core->home);
         if (shape.map.cluster != core->shape.map.cluster) /* later only servers' answers count */
             client_home_note_served(&core->home, asked);
+        core->proven = hop;
         shape_adopt(core, &shape, asked);
     } else {
         bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;
         if (!stays)
-            set_question(request, false); /* the plain map of rebuilt managers looks foreign */
+            set_question(request,
+                         QUESTION_SHAPE); /* the plain map of rebuilt managers looks foreign */
         path_retreat(&core->managers.path, core->now, request->epoch,
                      stays ? request->to : WIRE_NO_REPLICA, trouble);
         request_enqueue(core, request);
         home_meet(core, shape.map.cluster);
+        if (stays || !sound)
+            fail_askers(core, sound ? CLIENT_REASON_NOT_FOUNDED : CLIENT_REASON_BAD_ANSWER);
     }
     wire_shape_free(&shape);
 }

@@ -381,6 +381,8 @@ struct path_change path_hear(struct path *self, wire_time now, const struct path
     }
     if (reply->kind == PATH_OF_CALL || reply->kind == PATH_OF_COPY)
         hear_call(self, now, reply);
+    if (reply->kind == PATH_OF_PING && reply->from == self->target && reply->leader == reply->from)
+        self->confirmed = now;
     if (reply->kind == PATH_OF_PING ? is_news : reply->kind != PATH_OF_CALL)
         change.calls |= hear_leader(self, now, reply);
     return change;

@@ -8,161 +8,53 @@
 #include <unistd.h>
 
 #include "client/net/link.h"
-#include "client/net/net.h"
 #include "wire/base/figures.h"
 #include "wire/net/dial.h"
 
-static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* empty: none */
-
-const char *client_ask_refusal(void)
-{
-    return refusal[0] == '\0' ? NULL : refusal;
-}
-
-/* aloud: says on stderr that it has to wait. */
-static enum wire_error ask_managers(const char *const *addresses, size_t count, bool aloud, struct client_ask ask,
-                                    int64_t timeout_ms, struct wire_writer *answer)
-{
-    const struct client_net_config config = {.core = {.managers = addresses, .manager_count = count},
-                                             .notice = aloud ? client_say_notice : NULL,
-                                             .waits_for_key = timeout_ms < 0};
-    struct client_net *net = client_net_new(&config);
-    ask.timeout = timeout_ms < 0 ? 0 : timeout_ms * WIRE_MS + 1; /* a time-out of 0 would be none */
-    uint64_t call = client_net_ask(net, &ask);
-    assert(call != 0);
-    struct client_done done;
-    enum client_net_event event = client_net_wait(net, WIRE_NEVER, &done);
-    assert(event == CLIENT_NET_DONE && done.call == call);
-    enum wire_error error = WIRE_FAILED;
-    refusal[0] = '\0';
-    if (done.outcome == CLIENT_OK) {
-        wire_write_raw(answer, buf_span(done.result));
-        error = WIRE_OK;
-    } else if (done.reason == CLIENT_REASON_KEY) {
-        snprintf(refusal, sizeof refusal, "%s", client_net_refusal(net));
-    } else if (done.reason == CLIENT_REASON_DENIED || done.reason == CLIENT_REASON_PREFIX) {
-        snprintf(refusal, sizeof refusal, "%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
-    } else if (done.reason != CLIENT_REASON_TIMEOUT && done.reason != CLIENT_REASON_NO_ROOM) {
-        error = WIRE_MALFORMED;
-    }
-    buf_unref(&done.result);
-    client_net_destroy(&net);
-    return error;
-}
-
-enum wire_error client_ask(const char *const *addresses, size_t count, enum wire_call_kind kind,
-                           struct span body, int64_t timeout_ms, struct wire_writer *answer)
-{
-    const struct client_ask ask = {.kind = kind, .body = body};
-    return ask_managers(addresses, count, true, ask, timeout_ms, answer);
-}
-
-/* GET: as clients of any version are shown the map. SHOW: with the protocol, whichever it is. */
-static enum wire_error read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                enum wire_map_op op, enum wire_map_verdict *verdict, struct wire_map *map)
-{
-    struct wire_writer body = {0}, answer = {0};
-    wire_map_call_encode(&(struct wire_map_call){.op = op}, &body);
-    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
-    if (error == WIRE_OK && wire_map_answer_decode(wire_writer_span(&answer), verdict, map) != WIRE_OK)
-        error = WIRE_DAMAGED;
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
-    return error;
-}
-
-static enum wire_error read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
-{
-    struct wire_writer body = {0}, answer = {0};
-    struct wire_shape_answer said;
-    wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &body);
-    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
-    if (error == WIRE_OK && wire_shape_answer_decode(wire_writer_span(&answer), &said, shape) != WIRE_OK)
-        error = WIRE_DAMAGED;
-    if (error == WIRE_OK)
-        *verdict = said.verdict == WIRE_SHAPE_NOT_FOUNDED ? WIRE_MAP_NOT_FOUNDED : WIRE_MAP_OK;
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
-    return error;
-}
-
-/* Managers that refuse SHAPE, or SHOW, as unknown can have founded nothing that the older call hides. */
-enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
-{
-    struct wire_map map = {0};
-    enum wire_error error = read_shape(addresses, count, aloud, timeout_ms, verdict, shape);
-    if (error != WIRE_MALFORMED)
-        return error;
-    error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_SHOW, verdict, &map);
-    if (error == WIRE_MALFORMED)
-        error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_GET, verdict, &map);
-    if (error == WIRE_OK)
-        wire_shape_of_map(shape, &map);
-    return error;
-}
-
-enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                enum wire_map_verdict *verdict, struct wire_map *map)
-{
-    struct wire_shape shape;
-    enum wire_error error = client_read_shape(addresses, count, aloud, timeout_ms, verdict, &shape);
-    if (error != WIRE_OK)
-        return error;
-    *map = shape.map;
-    shape.map = (struct wire_map){0};
-    wire_shape_free(&shape);
-    return WIRE_OK;
-}
-
-enum wire_error client_read_plan(const char *const *addresses, size_t count, uint64_t cluster, uint32_t partition,
-                                 int64_t timeout_ms, struct wire_plan *plan)
-{
-    const struct wire_electorate_call call = {.op = WIRE_ELECTORATE_ASK, .cluster = cluster, .partition = partition};
-    struct wire_writer body = {0}, bytes = {0};
-    struct wire_plan_answer answer;
-    wire_electorate_call_encode(&call, &body);
-    enum wire_error error = client_ask(addresses, count, WIRE_CALL_READ, wire_writer_span(&body), timeout_ms, &bytes);
-    if (error == WIRE_OK && wire_plan_answer_decode(wire_writer_span(&bytes), &answer) != WIRE_OK)
-        error = WIRE_DAMAGED;
-    if (error == WIRE_OK && answer.cluster == 0)
-        error = WIRE_NOT_FOUND;
-    if (error == WIRE_OK)
-        *plan = answer.plan;
-    wire_writer_free(&body);
-    wire_writer_free(&bytes);
-    return error;
-}
-
-enum wire_error client_read_moves(const char *const *addresses, size_t count, int64_t timeout_ms, struct wire_seats *seats)
-{
-    const struct wire_seat_call call = {.op = WIRE_SEAT_LIST};
-    struct wire_writer body = {0}, answer = {0};
-    enum wire_seat_verdict verdict;
-    *seats = (struct wire_seats){0};
-    wire_seat_call_encode(&call, &body);
-    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    enum wire_error error = ask_managers(addresses, count, false, ask, timeout_ms, &answer);
-    if (error == WIRE_OK && wire_seat_answer_decode(wire_writer_span(&answer), &verdict, seats) != WIRE_OK)
-        error = WIRE_DAMAGED;
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
-    return error == WIRE_MALFORMED ? WIRE_OK : error;
-}
-
 /* --- status ----------------------------------------------------------------------------------- */
+
+static bool find(const struct client_status *status, const char *name, struct wire_figure *figure)
+{
+    return status != NULL && status->error == WIRE_OK &&
+           wire_figure_find(wire_writer_span(&status->figures), name, figure);
+}
+
+bool status_has(const struct client_status *status, const char *name)
+{
+    return find(status, name, &(struct wire_figure){0});
+}
+
+uint64_t status_number(const struct client_status *status, const char *name, uint64_t otherwise)
+{
+    struct wire_figure figure;
+    return find(status, name, &figure) && !figure.is_text ? figure.number : otherwise;
+}
+
+struct span status_text(const struct client_status *status, const char *name)
+{
+    struct wire_figure figure;
+    return find(status, name, &figure) && figure.is_text ? figure.text : span_text("");
+}
+
+uint64_t status_applied(const struct client_status *status)
+{
+    return status_number(status, "applier.applied_slot", 0);
+}
+
+bool status_leads(const struct client_status *status)
+{
+    return span_equal(status_text(status, "proposer.state"), span_text("leading"));
+}
 
 uint64_t client_status_cluster(const struct client_status *status)
 {
-    struct wire_figure named;
-    if (status->error != WIRE_OK)
-        return 0;
-    if (status->sender.group != WIRE_GROUP_MANAGERS)
-        return status->sender.cluster;
-    return wire_figure_find(wire_writer_span(&status->figures), "map.cluster", &named) ? named.number : 0;
+    return status->error == WIRE_OK ? client_sender_cluster(&status->sender, wire_writer_span(&status->figures)) : 0;
+}
+
+bool client_status_is_of(const struct client_status *status, struct client_node node)
+{
+    return status->error == WIRE_OK && status->sender.role == WIRE_ROLE_API &&
+           client_sender_judge(node, &status->sender, wire_writer_span(&status->figures)) == CLIENT_SENDER_MEANT;
 }
 
 /* One that is asked. */
@@ -221,10 +113,9 @@ void client_asker_hang_up(struct client_asker *self, const char *address)
 
 static void begin_round(struct client_asker *self, struct client_status *results)
 {
-    self->tag++;
     for (size_t i = 0; i < self->count; i++) {
         struct asked *asked = &self->asked[i];
-        asked->fresh = asked->link == NULL;
+        asked->fresh = asked->link == NULL && asked->address[0] != '\0';
         if (asked->fresh)
             asked->link = client_link_open(asked->address);
         asked->sent = false;
@@ -294,8 +185,7 @@ static void wait_for_any(struct client_asker *self, wire_time until)
 #define CONNECT_TIME (500 * WIRE_MS)
 #define CONNECT_LOOK (20 * WIRE_MS) /* meanwhile the number of its host may become known */
 
-void client_asker_round(struct client_asker *self, int64_t timeout_ms,
-                        struct client_status *results)
+static void ask_at_once(struct client_asker *self, int64_t timeout_ms, struct client_status *results)
 {
     wire_time start = client_clock();
     wire_time until = start + timeout_ms * WIRE_MS;
@@ -318,6 +208,29 @@ void client_asker_round(struct client_asker *self, int64_t timeout_ms,
             break;
         wait_for_any(self, connect ? now + CONNECT_LOOK : until);
     }
+}
+
+void client_asker_round(struct client_asker *self, int64_t timeout_ms, struct client_status *results)
+{
+    self->tag++;
+    for (size_t first = 0; first < self->count; first += CLIENT_ASKED_AT_ONCE) {
+        size_t left = self->count - first;
+        struct client_asker part = {self->asked + first, self->polls, left < CLIENT_ASKED_AT_ONCE ? left : CLIENT_ASKED_AT_ONCE, self->tag};
+        ask_at_once(&part, timeout_ms, results + first);
+        for (size_t i = 0; i < part.count && part.count < self->count; i++)
+            client_link_close(&part.asked[i].link, 0);
+    }
+}
+
+void client_status_of(const struct client_node *nodes, size_t count, int64_t timeout_ms, struct client_status *results)
+{
+    const char **addresses = wire_calloc(count + 1, sizeof *addresses);
+    for (size_t i = 0; i < count; i++)
+        addresses[i] = nodes[i].address == NULL ? "" : nodes[i].address;
+    client_status_many(addresses, count, timeout_ms, results);
+    free(addresses);
+    for (size_t i = 0; i < count; i++)
+        results[i].error = client_status_is_of(&results[i], nodes[i]) ? WIRE_OK : WIRE_FAILED;
 }
 
 void client_status_many(const char *const *addresses, size_t count, int64_t timeout_ms,
@@ -351,26 +264,6 @@ static void note_managers(struct client_managers *list, const struct client_stat
         if (is_manager(&answers[i]))
             client_managers_read_status(list, wire_writer_span(&answers[i].figures), -1);
     }
-}
-
-bool client_order_managers(struct wire_address managers[WIRE_REPLICA_COUNT_MAX], size_t *count,
-                           const struct client_status *answers)
-{
-    const char *addresses[WIRE_REPLICA_COUNT_MAX], *problem;
-    struct client_managers list;
-    if (*count == 0)
-        return false;
-    for (size_t i = 0; i < *count; i++)
-        addresses[i] = managers[i].text;
-    client_managers_init(&list, addresses, *count);
-    note_managers(&list, answers, *count);
-    *count = client_managers_order(&list, addresses);
-    bool changed = *count != list.given_count;
-    for (size_t i = 0; i < *count; i++) {
-        changed = changed || strcmp(managers[i].text, addresses[i]) != 0;
-        wire_address_parse(addresses[i], &managers[i], &problem); /* each was parsed before */
-    }
-    return changed;
 }
 
 void client_find_managers(struct client_managers *list, int64_t timeout_ms)

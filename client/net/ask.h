@@ -1,44 +1,16 @@
-/* Blocking questions of other programs: a server's to the managers, a monitor's to anybody. The
- * thread that calls does all the work and is blocked meanwhile. */
+/* Questions and orders to single nodes, by address. They block the calling thread. Calls that a whole group answers go
+ * through cluster.h. */
 #ifndef MADKV_CLIENT_ASK_H
 #define MADKV_CLIENT_ASK_H
 
 #include "client/core/managers.h"
+#include "client/core/sender.h"
 #include "wire/base/address.h"
 #include "wire/base/error.h"
 #include "wire/log/message.h"
 #include "wire/cluster/shape.h"
 
-/* Asks the managers, wherever their leader is, again and again until there is an answer or
- * timeout_ms are over (below 0: for ever). kind: WIRE_CALL_READ, or WIRE_CALL_PLAIN for a command
- * that may be applied more than once. `count` addresses, of some managers or all, in any order.
- * WIRE_OK: the answer was appended. WIRE_MALFORMED: they do not know this call. WIRE_FAILED: no
- * answer in time; a PLAIN command may have been applied, or may yet be. Says once on stderr that it
- * has to wait, and once when that is over. */
-enum wire_error client_ask(const char *const *addresses, size_t count, enum wire_call_kind kind,
-                           struct span body, int64_t timeout_ms, struct wire_writer *answer);
-
-/* After this thread's last question to the managers ended with WIRE_FAILED: a line that says why they refused its key.
- * NULL: they were silent. A question without a time-out waits until they take the key. */
-const char *client_ask_refusal(void);
-
-/* Asks the managers for the cluster's present map, likewise; without a word on stderr unless `aloud`. WIRE_OK: *verdict and
- * *map are set, and wire_map_free *map. WIRE_FAILED: no answer in time. WIRE_MALFORMED: they know no such question, so they
- * are no managers. WIRE_DAMAGED: their answer does not decode. */
-enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                enum wire_map_verdict *verdict, struct wire_map *map);
-/* Likewise for the whole shape; wire_shape_free it. Of managers that know no SHAPE it is the founded one, without seats. */
-enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
-                                  enum wire_map_verdict *verdict, struct wire_shape *shape);
-
-/* Likewise for their plan for a partition of that cluster. WIRE_MALFORMED: they are of a version that has none.
- * WIRE_NOT_FOUND: they know no such partition. WIRE_DAMAGED: as above. *plan is set only with WIRE_OK. */
-enum wire_error client_read_plan(const char *const *addresses, size_t count, uint64_t cluster, uint32_t partition,
-                                 int64_t timeout_ms, struct wire_plan *plan);
-
-/* Likewise for the founded replicas that were moved to other machines; wire_seats_free them. Managers of a version that
- * moves none answer WIRE_OK and none. */
-enum wire_error client_read_moves(const char *const *addresses, size_t count, int64_t timeout_ms, struct wire_seats *seats);
+#define CLIENT_ASKED_AT_ONCE 256 /* more nodes are asked in lots, each with its own timeout and new connections */
 
 /* What one asked for its status said. */
 struct client_status {
@@ -50,6 +22,16 @@ struct client_status {
 
 /* The cluster of the node that answered. 0: none did, or it is a manager that named none. */
 uint64_t client_status_cluster(const struct client_status *status);
+/* Returns true if that very node has answered, at its port for clients. */
+bool client_status_is_of(const struct client_status *status, struct client_node node);
+/* These read its figures. They also take NULL, or the status of a silent node. */
+bool status_has(const struct client_status *status, const char *name);
+uint64_t status_number(const struct client_status *status, const char *name, uint64_t otherwise);
+/* Returns an empty span if the node has no text of that name. */
+struct span status_text(const struct client_status *status, const char *name);
+/* Returns the last slot that the node has applied, or 0. */
+uint64_t status_applied(const struct client_status *status);
+bool status_leads(const struct client_status *status);
 
 /* An operator's order to one replica (ADMIN). */
 struct client_order {
@@ -81,10 +63,8 @@ void client_asker_round(struct client_asker *self, int64_t timeout_ms,
  * over. results: one for each address, zero or with writers to be used again. */
 void client_status_many(const char *const *addresses, size_t count, int64_t timeout_ms,
                         struct client_status *results);
-/* Completes a list of *count managers and puts it in the order of their replicas, by what they have answered. True: it has
- * changed. It stays as it is if they are of several clusters, or leave a manager without an address. */
-bool client_order_managers(struct wire_address managers[WIRE_REPLICA_COUNT_MAX], size_t *count,
-                           const struct client_status *answers);
+/* Likewise, but a node counts as silent if another one answers at its address. */
+void client_status_of(const struct client_node *nodes, size_t count, int64_t timeout_ms, struct client_status *results);
 /* Asks all places of the list for their status, and notes the answers in it. */
 void client_find_managers(struct client_managers *list, int64_t timeout_ms);
 /* Who answers at that address within timeout_ms. False: no node does; at once if nothing listens there. */

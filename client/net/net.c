@@ -34,7 +34,7 @@ struct peer {
     struct client_source source;         /* first: the epoll set reports it */
     struct client_endpoint endpoint;     /* as the core names it */
     char address[WIRE_ADDRESS_TEXT_MAX]; /* as it was when the link was opened */
-    struct client_link *link;            /* NULL, and DOWN: its address is outdated, or there was no epoll set */
+    struct client_link *link;            /* NULL, and DOWN: its address is outdated, it rests, or there was no epoll set */
     enum peer_state state;               /* see above */
     wire_time opened;                    /* when it was opened, or last went down */
     bool is_quiet;                       /* nothing was there when it was last looked at: its descriptor tells of what
@@ -417,6 +417,25 @@ struct client_core *client_net_watches(struct client_net *self)
     return self->core;
 }
 
+void client_net_rest(struct client_net *self, bool stays_connected)
+{
+    sync_cache(self, client_clock());
+    client_out_clear(&self->out);
+    self->said = CLIENT_TROUBLE_NONE;
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (stays_connected && self->peers[i]->state == PEER_UP)
+            continue;
+        peer_close(self->peers[i], 0);
+        self->peers[i]->state = PEER_DOWN;
+    }
+}
+
+void client_net_hear_status(struct client_net *self, const struct client_heard *status)
+{
+    client_core_set_date(self->core, client_clock(), client_date());
+    client_core_hear_status(self->core, client_clock(), status);
+}
+
 /* --- notices ---------------------------------------------------------------------------------- */
 
 void client_say_notice(void *argument, const char *line)
@@ -461,7 +480,7 @@ static void name_problems(const struct client_net *self, uint32_t group, char *t
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
         const struct peer *peer = self->peers[i];
-        if (has_moved(self, peer))
+        if (has_moved(self, peer) || (peer->link == NULL && self->set >= 0))
             continue;
         bool is_starved = peer->link == NULL || client_link_is_starved(peer->link);
         const char *problem = is_starved ? "no descriptors left" : client_link_problem(peer->link);

@@ -67,6 +67,12 @@ enum client_net_event client_net_wait(struct client_net *self, wire_time until,
  * this. Returns false if the process is out of descriptors. */
 bool client_net_wake_by(struct client_net *self, int eventfd);
 
+/* For an owner without open calls, which may not come back for long. Takes the cache's news, and closes the connections
+ * that are not up; all of them unless it `stays_connected`. The next call opens them again. */
+void client_net_rest(struct client_net *self, bool stays_connected);
+/* See client_core_hear_status. */
+void client_net_hear_status(struct client_net *self, const struct client_heard *status);
+
 /* The next call that has ended, without any work. False: there is none. */
 bool client_net_take(struct client_net *self, struct client_done *done);
 

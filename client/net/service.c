@@ -59,3 +59,11 @@ void client_service_take(struct client_service *self, const struct wire_program 
         wire_flags_fail(program, "cluster", client_service_cluster, CLIENT_CLUSTER_EXPECTED);
     setenv("MADKV_CLUSTER", client_service_cluster, 1);
 }
+
+void client_service_nodes(const struct client_core_config *service, uint64_t cluster,
+                          struct client_node *nodes)
+{
+    for (size_t i = 0; i < service->server_count; i++)
+        nodes[i] = (struct client_node){service->servers[i], cluster, CLIENT_ANY_PARTITION,
+                                        WIRE_NO_REPLICA, 0};
+}

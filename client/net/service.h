@@ -3,6 +3,7 @@
 #define MADKV_CLIENT_SERVICE_H
 
 #include "client/core/core.h"
+#include "client/core/sender.h"
 #include "wire/cli/flags.h"
 
 /* It points into itself, so it must not be copied or moved. */
@@ -32,13 +33,14 @@ bool client_service_parse_cluster(struct client_core_config *core, const char *t
 /* What --cluster said; NULL: nothing. client_service_take passes it on in MADKV_CLUSTER. */
 extern const char *client_service_cluster;
 
-/* Writes the managers' addresses as a handle knows them now, with commas between. Returns false if
- * it knows no more than its user gave. */
+/* Opens a tool's handle (cluster.h) that shares the cluster and the topology of a library's handle. */
 struct madkv;
-bool client_service_managers(struct madkv *kv, struct wire_writer *list);
-
-/* Returns the only cluster that a handle may use; 0: it may use any. */
-uint64_t client_service_home(const struct madkv *kv);
+struct client_cluster *client_service_open_cluster(const struct madkv *kv);
+/* Returns the addresses that a handle was given. */
+const struct client_service *client_service_of(const struct madkv *kv);
+/* Fills in the servers of a service without managers, which may be of any partition. */
+void client_service_nodes(const struct client_core_config *service, uint64_t cluster,
+                          struct client_node *nodes);
 
 /* Makes a handle without managers call that partition instead of partition 0. No call may be in
  * flight. */

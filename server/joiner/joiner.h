@@ -67,7 +67,7 @@ struct join_flags {
 
 /* The shell fills in what a task names. The joiner owns all of it. */
 struct join_result {
-    enum wire_error error;         /* as client/net/ask.h has it */
+    enum wire_error error;         /* as client/net/cluster.h has it */
     struct wire_shape shape;       /* cluster 0: none is founded */
     struct wire_plan plan;         /* of this partition */
     enum wire_map_verdict verdict; /* of the managers */

@@ -1,17 +1,21 @@
 """One cut link between machines stops no call."""
 
+import contextlib
 import itertools
+import json
+import os
 import shutil
 import threading
+import unittest.mock
 
 import pytest
 
-from harness import in_own_network
+from harness import EXIT_FAILED, EXIT_OK, IS_NIGHTLY, in_own_network
 from keys_tests import as_client, keys, make_keys
 from lab import cluster as local, links, network
-from lab.checks import end, wait_until
+from lab.checks import end, figure, kill, wait_until
 from lab.guests import python_module
-from lab.processes import execute
+from lab.processes import execute, read, running
 
 
 def lock_and_count(client):
@@ -89,7 +93,7 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
         end(cluster, "s0.0")
         cluster.restart("s0.0", ["--keys", directory])
         cluster.wait_healthy(links.LIMIT_S)
-        execute(cluster.command("madkv-admin", "transfer", "s0.0"), timeout=links.LIMIT_S).ended_with(0)
+        execute(cluster.command("madkv-admin", "transfer", "s0.0"), timeout=links.LIMIT_S).ended_with(EXIT_OK)
         net.cut("1", ["0"], network.BOTH)
 
         def put(key, timeout):
@@ -99,7 +103,7 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
 
         def change(*words):
             lists = cluster.log("s0.0").count("is in force")
-            keys(words[0], directory, *words[1:]).ended_with(0)
+            keys(words[0], directory, *words[1:]).ended_with(EXIT_OK)
             wait_until("in force", lambda: cluster.log("s0.0").count("is in force") > lists)
         put("k", links.LIMIT_S)
         change("add", "writer", "write", "--prefix", "own/")
@@ -110,3 +114,56 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
             put("own/k", 4)
         with madkv.Client(cluster.manager_addrs) as client:
             assert client.get_many(["k", "outside", "own/k"]) == [b"v", None, None]
+
+
+def require_tools_work(place, cluster, run, name):
+    """`run` takes a program and its arguments. Each tool has to show the newest write, and the right leader."""
+    run("madkv-client", "put", "k", name).ended_with(EXIT_OK)
+    for words in (["get", "k"], ["scan"], ["dump"]):
+        assert name in run("madkv-client", *words).ended_with(EXIT_OK)
+    assert run("madkv-client", "count").ended_with(EXIT_OK) == "1\n"
+    leaders = [cluster.leader("s0"), run("madkv-client", "where", "k").ended_with(EXIT_OK).split()[1]]
+    assert leaders[1] in (leaders[0], cluster.leader("s0"))
+    run("madkv-admin", "backup", place.path(name)).ended_with(EXIT_OK)
+    assert json.loads(run("madkv-admin", "check", place.path(name), "--json").ended_with(EXIT_OK))["records"] == 1
+    run("madkv-admin", "dump", place.path(f"{name}.dump")).ended_with(EXIT_OK)
+    assert name in read(place.path(f"{name}.dump"))
+    run("madkv-admin", "lease").ended_with(EXIT_OK)
+    identity = json.loads(run("madkv-admin", "topology", "--json").ended_with(EXIT_OK))["cluster"]
+    for words in (["madkv-admin", "status"], ["madkv-monitor"]):
+        status = json.loads(run(*words, "--json").stdout)
+        assert status["cluster"] == identity
+        assert [sum(node["up"] for node in group["replicas"]) >= 2 for group in status["groups"]] == [True, True]
+
+
+@pytest.mark.parametrize("protocol", local.PROTOCOLS)
+@in_own_network
+def test_tools_work_beside_each_cut_link_and_beside_strangers(place, protocol):
+    """They run on each machine in turn, so at either end of the cut link, and apart from it."""
+    with links.Machines(local.Topology(3, 1, 3)) as net, \
+            place.cluster(3, 1, 3, network=net, protocol=protocol) as cluster, contextlib.ExitStack() as stack:
+        def runner(machine):
+            return lambda *words: execute(net.inside(machine, cluster.command(*words)), timeout=links.LIMIT_S)
+        for one, other in itertools.combinations(net.names, 2):
+            net.cut(one, [other], network.BOTH)
+            for machine in net.names if IS_NIGHTLY else ["2"]:
+                require_tools_work(place, cluster, runner(machine), f"cut{one}{other}-at{machine}")
+            net.heal(one)
+            cluster.wait_healthy(links.LIMIT_S)
+
+        manager, server = map(cluster.topology.address, ("m.0", "s0.0"))
+        kill(cluster, "m.0")
+        kill(cluster, "s0.0")
+        for program, *flags in (["madkv-manager", "--man_listen", manager, "--server_addrs", server],
+                                ["madkv-server", "--api_listen", server, "--manager_addrs", manager]):
+            command = [local.program_path(program), *flags, "--backer_path", place.path(program)]
+            stack.enter_context(running(net.inside("0", command)))
+        stranger = [local.program_path("madkv-client"), "--manager_addrs", manager]
+        execute([*stranger, "put", "k", "strange"], timeout=links.LIMIT_S).ended_with(EXIT_OK)
+        own = f"{figure(cluster, 's0.1', 'replica.cluster'):016x}"
+        execute([*stranger, "--cluster", own, "where", "k"]).refused(EXIT_FAILED, f"belongs to cluster {own}")
+        stack.enter_context(unittest.mock.patch.dict(os.environ, MADKV_CLUSTER=own))
+        require_tools_work(place, cluster, runner("2"), "beside-others")
+        runner("2")("madkv-admin", "lease", "take", "ours").ended_with(EXIT_OK)
+        assert "ours" not in execute([local.program_path("madkv-admin"), "lease", *stranger[1:], "--cluster",
+                                      "any"]).ended_with(EXIT_OK)

@@ -1,9 +1,8 @@
 #include "tools/admin/admin.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "client/net/ask.h"
-#include "tools/admin/home.h"
 #include "tools/admin/retry.h"
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
@@ -44,48 +43,33 @@ const char *admin_problem(const char *format, ...)
     return problem;
 }
 
-/* Reads from the given addresses. Only if another cluster answers there, it looks for the right
- * managers. *problem: NULL, or why they were not found. */
-static enum wire_error read_own_shape(const struct admin *admin, enum wire_map_verdict *verdict,
-                                      struct wire_shape *shape, const char **problem)
+const char *admin_explain(struct client_cluster *cluster, const char *silence)
 {
-    struct admin_home_managers own;
-    enum wire_error error = client_read_shape(admin->managers.texts, admin->managers.count, false,
-                                              ADMIN_MANAGERS_MS, verdict, shape);
-    if (error != WIRE_OK || admin_home_takes(shape))
-        return error;
-    wire_shape_free(shape);
-    *problem = admin_home_find_managers(admin, &own);
-    if (*problem != NULL)
-        return WIRE_FAILED;
-    error = client_read_shape(own.addresses, own.count, false, ADMIN_MANAGERS_MS, verdict, shape);
-    if (error != WIRE_OK || admin_home_takes(shape))
-        return error;
-    *problem = admin_home_explain(shape->map.cluster);
-    wire_shape_free(shape);
-    return WIRE_FAILED;
+    const struct client_home *home = client_core_home(client_net_core(client_cluster_net(cluster)));
+    if (client_ask_stranger() != NULL)
+        return admin_problem("this command is for cluster %016" PRIx64
+                             ", but the managers' addresses lead to cluster %016" PRIx64,
+                             client_home_cluster(home), home->other);
+    return client_ask_refusal() != NULL ? client_ask_refusal() : silence;
 }
 
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 {
-    enum wire_map_verdict verdict = WIRE_MAP_OK;
-    const char *problem = NULL;
-    enum wire_error error = read_own_shape(admin, &verdict, shape, &problem);
-    if (problem != NULL)
-        wire_say("%s", problem);
-    else if (error == WIRE_FAILED && client_ask_refusal() != NULL)
-        wire_say("%s", client_ask_refusal());
+    const enum wire_error error = client_cluster_learn(admin->cluster, ADMIN_MANAGERS_MS);
+    if (error == WIRE_OK)
+        *shape = client_cluster_shape(admin->cluster);
     else if (error == WIRE_FAILED)
-        wire_say("the managers did not answer within %d s: are these their addresses, and is a "
-                 "majority up?",
-                 ADMIN_MANAGERS_MS / 1000);
+        wire_say("%s", admin_explain(admin->cluster,
+                                     admin_problem("the managers did not answer within %d s: are "
+                                                   "these their addresses, and is a majority up?",
+                                                   ADMIN_MANAGERS_MS / 1000)));
     else if (error == WIRE_DAMAGED)
         wire_say("the managers' map of the cluster is malformed");
-    else if (error != WIRE_OK)
+    else if (error == WIRE_MALFORMED)
         wire_say("what answers at the managers' addresses is no manager of MadKV");
-    else if (verdict == WIRE_MAP_NOT_FOUNDED)
+    else
         wire_say("the managers have founded no cluster yet: start all of them");
-    return error == WIRE_OK && verdict == WIRE_MAP_OK;
+    return error == WIRE_OK;
 }
 
 const char *admin_ask(const struct admin *admin, enum wire_call_kind kind, struct span body,
@@ -94,14 +78,9 @@ const char *admin_ask(const struct admin *admin, enum wire_call_kind kind, struc
     struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + retry_time};
     enum wire_error error;
     do {
-        struct admin_home_managers own;
-        const char *problem = admin_home_find_managers(admin, &own);
-        if (problem != NULL)
-            return problem;
-        error = client_ask(own.addresses, own.count, kind, body, ADMIN_MANAGERS_MS, answer);
+        error = client_cluster_call(admin->cluster, kind, body, ADMIN_MANAGERS_MS, answer);
     } while (error == WIRE_MALFORMED && retry_wait(&retry));
     if (error != WIRE_FAILED)
         return error == WIRE_OK ? NULL : admin_unknown_call;
-    return client_ask_refusal() != NULL ? client_ask_refusal()
-                                        : "the managers did not answer; repeat the command";
+    return admin_explain(admin->cluster, "the managers did not answer; repeat the command");
 }

@@ -4,6 +4,7 @@
 #ifndef MADKV_TOOLS_ADMIN_ADMIN_H
 #define MADKV_TOOLS_ADMIN_ADMIN_H
 
+#include "client/net/cluster.h"
 #include "client/net/service.h"
 #include "smr/api/quest.h"
 #include "wire/cluster/shape.h"
@@ -12,6 +13,7 @@
 struct admin {
     const struct wire_program *program; /* for wire_flags_fail */
     struct client_service managers;     /* from --manager_addrs; optional if `offline` */
+    struct client_cluster *cluster;     /* the handle for them; NULL if there are none */
     bool json;                          /* print the outcome as a line of JSON */
 };
 
@@ -71,9 +73,11 @@ const char *admin_problem(const char *format, ...) __attribute__((format(printf,
 #define ADMIN_QUEST_TIME (3 * SMR_QUEST_PATIENCE)
 
 /* Reads the cluster's shape from the managers; the caller calls wire_shape_free. On failure says
- * why and returns false. This and admin_ask stay with the command's cluster (home.h). */
+ * why and returns false. The command stays with that cluster, and follows no restore. */
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape);
 
+/* Returns why the last call on the handle got no answer: a refusal, another cluster, or else `silence`. */
+const char *admin_explain(struct client_cluster *cluster, const char *silence);
 /* The problem that admin_ask returns if the managers do not know the call. */
 extern const char admin_unknown_call[];
 /* Sends a READ or PLAIN call to the managers and appends their answer. While they do not know the

@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "tools/admin/differences.h"
-#include "tools/admin/home.h"
+#include "tools/monitor/gather.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "tools/monitor/evidence.h"
@@ -134,8 +134,7 @@ static int run_diff(const struct admin *admin, int count, char **arguments)
     (void)count;
     if (admin->json)
         wire_flags_fail(admin->program, NULL, "--json", "no such flag: diff prints text only");
-    const struct gather_targets targets = admin_home_targets(admin);
-    struct gather *gather = gather_new(&targets);
+    struct gather *gather = gather_of(admin->cluster);
     struct picture *picture = look(gather);
     int status = diff(admin, picture, arguments);
     picture_free(&picture);
@@ -284,8 +283,7 @@ static void print_kept(const struct picture_replica *kept, const struct keeping 
 
 static int run_keep(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = admin_home_targets(admin);
-    struct gather *gather = gather_new(&targets);
+    struct gather *gather = gather_of(admin->cluster);
     struct picture *picture = look(gather);
     const struct picture_replica *kept = take_node(admin, picture, arguments[0]);
     struct keeping keeping = {0};

@@ -2,7 +2,6 @@
 
 #include "client/net/ask.h"
 #include "manager/access.h"
-#include "tools/admin/home.h"
 #include "tools/admin/keys_nodes.h"
 #include "tools/admin/retry.h"
 #include "wire/cli/say.h"
@@ -36,20 +35,16 @@ static const char *take_answer(struct keys_log *self, struct wire_writer *bytes)
 const char *keys_log_read(struct keys_log *self, int64_t timeout_ms)
 {
     const struct wire_access_call call = {WIRE_ACCESS_GET, 0, span_text(WIRE_ACCESS_DATES)};
-    struct admin_home_managers managers;
     struct wire_writer body = {0}, answer = {0};
-    const char *problem = admin_home_find_managers(self->admin, &managers);
-    if (problem != NULL)
-        return problem;
     wire_access_call_encode(&call, &body);
-    enum wire_error error = client_ask(managers.addresses, managers.count, WIRE_CALL_READ,
-                                       wire_writer_span(&body), timeout_ms, &answer);
+    enum wire_error error = client_cluster_call(self->admin->cluster, WIRE_CALL_READ,
+                                                wire_writer_span(&body), timeout_ms, &answer);
     wire_writer_free(&body);
     if (error == WIRE_OK)
         return take_answer(self, &answer);
     if (error != WIRE_FAILED)
         return admin_unknown_call;
-    return client_ask_refusal() != NULL ? client_ask_refusal() : "the managers did not answer";
+    return admin_explain(self->admin->cluster, "the managers did not answer");
 }
 
 const char *keys_log_prepare(struct keys_log *self, const struct wire_list *in_force)

@@ -7,7 +7,6 @@
 
 #include "client/net/key.h"
 #include "tools/admin/admin.h"
-#include "tools/admin/home.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -187,10 +186,16 @@ int main(int argc, char **argv)
     bool offline = command->offline || (command->offline_with_argument && count > 0);
     if (manager_addrs != NULL || !offline)
         client_service_take(&admin.managers, admin.program, manager_addrs, NULL, "address");
-    admin_home_begin(&admin);
+    admin.managers.core.takes_any_cluster = false;
+    admin.managers.core.follows_no_restore = true;
+    if (admin.managers.count > 0)
+        admin.cluster =
+            client_cluster_open(&(struct client_net_config){.core = admin.managers.core});
     wire_say_as("madkv-admin", NULL);
     if (!offline)
         client_key_take(admin.program);
     signal(SIGPIPE, SIG_IGN); /* a reader that is gone shows as an error of write */
-    return command->run(&admin, count, argv + first);
+    const int status = command->run(&admin, count, argv + first);
+    client_cluster_close(&admin.cluster);
+    return status;
 }

@@ -1,5 +1,5 @@
 /* madkv-admin status: the picture that madkv-monitor shows, once. */
-#include "tools/admin/home.h"
+#include "tools/monitor/gather.h"
 #include "tools/admin/admin.h"
 #include "tools/admin/dispute.h"
 #include "tools/monitor/view/render.h"
@@ -7,9 +7,8 @@
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = admin_home_targets(admin);
     struct wire_writer out = {0};
-    struct gather *gather = gather_new(&targets);
+    struct gather *gather = gather_of(admin->cluster);
     struct picture *picture = gather_picture(gather);
     int status = picture->healthy ? WIRE_EXIT_OK : WIRE_EXIT_UNHEALTHY;
     (void)count;

@@ -4,7 +4,7 @@
  * status_ask_once, asks such a node again for up to STATUS_COMPLETE_MS. So a figure is missing only
  * if the node lacks it, or if the thread is stuck.
  *
- * The status_ functions also take NULL, or the status of a silent node: that has no figures. */
+ * A node counts as silent if another node or incarnation answers at its address. */
 #ifndef MADKV_TOOLS_ADMIN_SURVEY_H
 #define MADKV_TOOLS_ADMIN_SURVEY_H
 
@@ -15,16 +15,9 @@
 #define STATUS_COMPLETE_MS 5000 /* a thread that is late for so long counts as stuck */
 
 /* Asks one node; an empty address counts as silent. The caller frees the figures. */
-struct client_status status_ask(const char *address, int64_t timeout_ms);
+struct client_status status_ask(struct client_node node, int64_t timeout_ms);
 /* Likewise, but the answer may be incomplete. For a caller that asks again by itself. */
-struct client_status status_ask_once(const char *address, int64_t timeout_ms);
-bool status_has(const struct client_status *status, const char *name);
-uint64_t status_number(const struct client_status *status, const char *name, uint64_t otherwise);
-/* Returns an empty span if the node has no text of that name. */
-struct span status_text(const struct client_status *status, const char *name);
-/* Returns the last slot that the node has applied, or 0. */
-uint64_t status_applied(const struct client_status *status);
-bool status_leads(const struct client_status *status);
+struct client_status status_ask_once(struct client_node node, int64_t timeout_ms);
 /* Returns true if the node's proposer, acceptor and applier all answered. Only a complete answer
  * proves that a node lacks a figure. */
 bool status_is_complete(const struct client_status *status);
@@ -46,8 +39,7 @@ struct survey survey_managers(const struct admin *admin);
  * silent. */
 struct survey survey_servers(const struct wire_shape *shape, uint32_t count);
 #define SURVEY_ROUNDS 3 /* before a silent server counts as down */
-/* Asks all partitions, also emptied ones, up to `rounds` times while a server in use is silent. A
- * server counts as silent if another node or incarnation answers at its address. */
+/* Asks all partitions, also emptied ones, up to `rounds` times while a server in use is silent. */
 struct survey survey_cluster(const struct wire_shape *shape, int rounds);
 void survey_free(struct survey *self);
 

@@ -11,7 +11,7 @@
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "tools/monitor/evidence.h"
-#include "tools/admin/home.h"
+#include "tools/monitor/gather.h"
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
 
@@ -56,7 +56,10 @@ static void give_order(struct task *task)
 /* Takes the next step. Returns how many pairs the replica has read in the check under way. */
 static uint64_t advance(struct task *task)
 {
-    struct client_status status = status_ask(task->replica->address, ANSWER_MS);
+    const struct wire_sender *was = &task->replica->sender;
+    const struct client_node node = {task->replica->address, task->replica->cluster, was->group,
+                                     was->replica, was->incarnation};
+    struct client_status status = status_ask(node, ANSWER_MS);
     uint64_t since_order_ms = (uint64_t)((client_clock() - task->ordered_at) / WIRE_MS);
     uint64_t pairs = status_number(&status, "streamer.verifying_pairs", 0);
     bool is_idle = status_number(&status, "streamer.verifying", 1) == 0;
@@ -170,8 +173,7 @@ static int verify(const struct admin *admin, struct gather *gather, const struct
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = admin_home_targets(admin);
-    struct gather *gather = gather_new(&targets);
+    struct gather *gather = gather_of(admin->cluster);
     struct picture *picture = gather_picture(gather);
     int status = WIRE_EXIT_FAILED;
     (void)count;

@@ -120,20 +120,14 @@ static bool figures_are_sound(struct span figures)
 
 /* --- a replica ----------------------------------------------------------------------------- */
 
-bool picture_is_foreign(const struct client_status *answer, uint64_t cluster)
-{
-    uint64_t said = client_status_cluster(answer);
-    return cluster != 0 && said != 0 && said != cluster;
-}
-
 static enum picture_state judge(const struct picture_replica *replica, uint64_t cluster,
                                 const struct client_status *answer)
 {
     const struct wire_sender *sender = &answer->sender;
     if (answer->error != WIRE_OK)
         return answer->refusal != NULL ? PICTURE_REFUSED : PICTURE_SILENT;
-    if (sender->role != WIRE_ROLE_API || sender->group != replica->group || sender->replica != replica->id ||
-        picture_is_foreign(answer, cluster))
+    /* stages.c judges the incarnation, by the managers' figures. */
+    if (!client_status_is_of(answer, (struct client_node){NULL, cluster, replica->group, replica->id, sender->incarnation}))
         return PICTURE_STRANGER;
     return figures_are_sound(wire_writer_span(&answer->figures)) ? PICTURE_UP : PICTURE_GARBLED;
 }
@@ -477,7 +471,8 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     const uint64_t cluster = plan->home != 0 ? plan->home : plan->cluster;
     struct client_status own[WIRE_REPLICA_COUNT_MAX];
     for (size_t i = 0; i < plan->manager_count; i++)
-        own[i] = picture_is_foreign(&answers[i], cluster) ? (struct client_status){.error = WIRE_FAILED} : answers[i];
+        own[i] = client_status_is_of(&answers[i], (struct client_node){NULL, cluster, WIRE_GROUP_MANAGERS, WIRE_NO_REPLICA, 0})
+                     ? answers[i] : (struct client_status){.error = WIRE_FAILED};
     uint8_t rf = plan->server_rf;
     if (rf == 0)
         rf = said_replica_count(own, plan->manager_count, "map.server_rf");

@@ -151,8 +151,6 @@ struct picture_plan {
     uint64_t time_s;         /* now, in seconds since 1970 */
 };
 
-/* Returns true if the node that answered is known to be of another cluster. cluster: 0 fits all. */
-bool picture_is_foreign(const struct client_status *answer, uint64_t cluster);
 /* Puts it together. answers: one per address of the plan; both are only looked at. */
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers);
 void picture_free(struct picture **self);

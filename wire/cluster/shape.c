@@ -14,6 +14,20 @@ enum {
     MOVED_VALUES = 6,    /* those, id, is owned */
 };
 
+struct wire_shape wire_shape_copy(const struct wire_shape *self)
+{
+    struct wire_shape copy = *self;
+    copy.map = (struct wire_map){0};
+    copy.seats = (struct wire_seats){0};
+    copy.claims = wire_calloc(self->claim_count + 1, sizeof *copy.claims);
+    wire_map_copy(&copy.map, &self->map);
+    for (uint32_t i = 0; i < self->seats.count; i++)
+        wire_seats_put(&copy.seats, &self->seats.seats[i]);
+    for (uint32_t i = 0; i < self->claim_count; i++)
+        copy.claims[i] = self->claims[i];
+    return copy;
+}
+
 void wire_shape_free(struct wire_shape *self)
 {
     wire_map_free(&self->map);

@@ -157,6 +157,8 @@ struct wire_migration *wire_shape_claim(const struct wire_shape *self, uint32_t 
 const char *wire_shape_address(const struct wire_shape *self, uint32_t partition,
                                wire_replica replica);
 
+/* The caller frees the copy. */
+struct wire_shape wire_shape_copy(const struct wire_shape *self);
 /* Encodes the shape as one value of a larger message. */
 void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out);
 /* Returns false if the value is malformed; then in->bad is set and *self is empty. */

@@ -11,7 +11,8 @@
 
 #include "actors/os/thread.h"
 #include "client/net/ask.h"
-#include "client/net/link.h"
+#include "client/net/cluster.h"
+#include "client/net/service.h"
 #include "wire/base/figures.h"
 
 enum {
@@ -24,7 +25,7 @@ struct census {
     int bell;                              /* an eventfd: rings when a count has ended */
     bool is_running;                       /* the thread has not been joined */
     pthread_t thread;                      /* asks */
-    struct wire_map map;                   /* whom; the thread's until it rings */
+    struct client_cluster *cluster;        /* whom; the thread's until it rings */
     struct census_count found;             /* what came of it; likewise */
     const struct client_core_config *core; /* where the managers are */
 };
@@ -42,7 +43,7 @@ static void join(struct census *self)
     if (self->is_running)
         pthread_join(self->thread, NULL);
     self->is_running = false;
-    wire_map_free(&self->map);
+    client_cluster_close(&self->cluster);
 }
 
 void census_free(struct census **self)
@@ -86,32 +87,24 @@ static void add(int64_t *sum, int64_t number)
     *sum = number < 0 || *sum < 0 ? -1 : *sum + number;
 }
 
-/* Returns false if the address of that server leads to another cluster or partition. */
-static bool is_meant(const struct census *self, uint32_t server, const struct wire_sender *sender)
-{
-    return (self->map.cluster == 0 || sender->cluster == self->map.cluster) &&
-           (self->core->server_count > 0 || sender->group == server / self->map.server_rf);
-}
-
 /* False: hash slots have moved, so that some were counted twice or not at all. */
 static bool count_once(struct census *self)
 {
-    uint32_t count = self->map.server_count;
-    const char **addresses = wire_alloc(count * sizeof *addresses);
-    struct client_status *results = wire_calloc(count, sizeof *results);
-    for (uint32_t i = 0; i < count; i++)
-        addresses[i] = self->map.servers[i].address;
-    client_status_many(addresses, count, ANSWER_MS, results);
-    for (uint32_t i = 0; i < count; i++) {
-        if (!is_meant(self, i, &results[i].sender))
-            results[i].error = WIRE_FAILED;
-    }
+    struct wire_shape shape = client_cluster_shape(self->cluster);
+    const uint32_t given = (uint32_t)self->core->server_count;
+    const uint32_t count = given + shape.map.server_count, rf = given + shape.map.server_rf;
+    struct client_node *nodes = wire_calloc(count + 1, sizeof *nodes);
+    struct client_status *results = wire_calloc(count + 1, sizeof *results);
+    client_service_nodes(self->core, client_cluster_id(self->cluster), nodes);
+    for (uint32_t i = 0; i < shape.map.server_count; i++)
+        nodes[i] = client_node_of(&shape, i / rf, (wire_replica)(i % rf));
+    client_status_of(nodes, count, ANSWER_MS, results);
     int64_t all_slots = 0;
     bool is_any_silent = false;
     self->found = (struct census_count){0};
-    for (uint32_t i = 0; i < count; i += self->map.server_rf) {
+    for (uint32_t i = 0; i < count; i += rf) {
         int64_t slots = -1;
-        struct census_count found = count_partition(&results[i], self->map.server_rf, &slots);
+        struct census_count found = count_partition(&results[i], rf, &slots);
         is_any_silent |= found.pairs < 0;
         if (found.pairs < 0)
             continue; /* it may own nothing */
@@ -122,7 +115,8 @@ static bool count_once(struct census *self)
     for (uint32_t i = 0; i < count; i++)
         wire_writer_free(&results[i].figures);
     free(results);
-    free(addresses);
+    free(nodes);
+    wire_shape_free(&shape);
     bool is_whole = all_slots < 0 || self->core->server_count > 0
                         ? !is_any_silent
                         : all_slots == WIRE_HASH_SLOT_COUNT;
@@ -131,26 +125,13 @@ static bool count_once(struct census *self)
     return is_whole;
 }
 
-/* False: the managers do not tell it, or there are none. */
-static bool learn_map(struct census *self)
-{
-    enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
-    struct wire_map map = {0};
-    if (self->core->manager_count > 0)
-        client_read_map(self->core->managers, self->core->manager_count, false, ANSWER_MS, &verdict,
-                        &map);
-    bool is_own = verdict == WIRE_MAP_OK && map.cluster == self->map.cluster;
-    if (is_own)
-        wire_map_copy(&self->map, &map);
-    wire_map_free(&map);
-    return is_own;
-}
-
 static void *count_all(void *with)
 {
     struct census *self = with;
     wire_time until = client_clock() + ANSWER_MS * WIRE_MS;
-    for (int i = 1; !count_once(self) && i < TRIES && client_clock() < until && learn_map(self);
+    for (int i = 1;
+         !count_once(self) && i < TRIES && client_clock() < until &&
+         self->core->manager_count > 0 && client_cluster_learn(self->cluster, ANSWER_MS) == WIRE_OK;
          i++)
         poll(NULL, 0, AGAIN_MS);
     uint64_t one = 1;
@@ -159,26 +140,16 @@ static void *count_all(void *with)
     return NULL;
 }
 
-bool census_begin(struct census *self, const struct client_core_config *core,
-                  const struct wire_map *map, uint64_t cluster)
+void census_begin(struct census *self, const struct client_core_config *core,
+                  struct client_cache *cache)
 {
-    struct wire_map_server servers[WIRE_REPLICA_COUNT_MAX] = {0};
-    const struct wire_map fixed = {.cluster = cluster,
-                                   .server_rf = (uint8_t)core->server_count,
-                                   .server_count = (uint32_t)core->server_count,
-                                   .servers = servers};
-    for (size_t i = 0; i < core->server_count; i++)
-        snprintf(servers[i].address, sizeof servers[i].address, "%s", core->servers[i]);
-    if (core->server_count > 0)
-        map = &fixed;
-    if (map == NULL || self->is_running)
-        return map != NULL;
-    wire_map_copy(&self->map, map);
+    if (self->is_running)
+        return;
+    self->cluster = client_cluster_open(&(struct client_net_config){.core = *core, .cache = cache});
     self->core = core;
     int failed = thread_begin(&self->thread, count_all, self);
     assert(failed == 0);
     self->is_running = true;
-    return true;
 }
 
 bool census_is_running(const struct census *self)

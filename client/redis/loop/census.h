@@ -5,8 +5,7 @@
 
 #include <stdbool.h>
 
-#include "client/core/core.h"
-#include "wire/cluster/map.h"
+#include "client/net/cache.h"
 
 struct census;
 
@@ -21,11 +20,10 @@ struct census *census_new(void);
 void census_free(struct census **self);
 /* Readable when a count has ended. */
 int census_descriptor(const struct census *self);
-/* Begins a count, unless one is under way: of the servers in the map, or of those that `core` has
- * in its place, which must be of `cluster` unless that is 0; `core` must stay. If hash slots have
- * moved, the managers are asked for the map. False: there is no map yet. */
-bool census_begin(struct census *self, const struct client_core_config *core,
-                  const struct wire_map *map, uint64_t cluster);
+/* Begins a count of the cluster that the cache has, unless one is under way; `core` must stay. If hash
+ * slots have moved, the managers are asked for the shape. */
+void census_begin(struct census *self, const struct client_core_config *core,
+                  struct client_cache *cache);
 bool census_is_running(const struct census *self);
 /* A count has ended; false: none has. */
 bool census_take(struct census *self, struct census_count *count);

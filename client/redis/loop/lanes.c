@@ -221,9 +221,9 @@ const struct wire_shape *lanes_shape(const struct lanes *self)
     return client_core_shape(client_net_core(self->all[0].net));
 }
 
-uint64_t lanes_cluster(const struct lanes *self)
+struct client_cache *lanes_cache(const struct lanes *self)
 {
-    return client_home_cluster(client_core_home(client_net_core(self->all[0].net)));
+    return self->cache;
 }
 
 const struct wire_map *lanes_map(const struct lanes *self)

@@ -43,7 +43,7 @@ void lanes_arm(struct lanes *self);
 const struct wire_map *lanes_map(const struct lanes *self);
 /* Likewise the whole shape. */
 const struct wire_shape *lanes_shape(const struct lanes *self);
-/* See client_home_cluster. */
-uint64_t lanes_cluster(const struct lanes *self);
+/* What all lanes know of their cluster. */
+struct client_cache *lanes_cache(const struct lanes *self);
 
 #endif

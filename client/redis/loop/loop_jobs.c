@@ -221,8 +221,11 @@ static void finish_several(struct loop *self, struct job *job)
 
 bool loop_begin_census(struct loop *self)
 {
-    return census_begin(self->census, &self->config.net.core, lanes_map(self->lanes),
-                        lanes_cluster(self->lanes));
+    const bool knows_servers =
+        self->config.net.core.server_count > 0 || lanes_map(self->lanes) != NULL;
+    if (knows_servers)
+        census_begin(self->census, &self->config.net.core, lanes_cache(self->lanes));
+    return knows_servers;
 }
 
 /* A count that began earlier may miss the client's writes, or a server that is back by now. */

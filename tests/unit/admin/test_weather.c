@@ -12,6 +12,7 @@
 #include "actors/node.h"
 #include "client/madkv.h"
 #include "client/net/ask.h"
+#include "client/net/cluster.h"
 #include "client/net/net.h"
 #include "server/catch_up.h"
 #include "server/store/kv_value.h"
@@ -109,9 +110,10 @@ static const char *judge_replicas(struct world *world, const char *own)
     const char *managers[] = {world_managers(world)};
     struct wire_plan plan;
     (void)own;
-    return client_read_plan(managers, 1, WORLD_CLUSTER, 0, -1, &plan) == WIRE_OK && plan.wish == 1
-               ? NULL
-               : "the managers have not logged the order";
+    struct client_cluster *cluster = client_cluster_open_at(managers, 1, true, false);
+    const enum wire_error error = client_cluster_plan(cluster, WORLD_CLUSTER, 0, -1, &plan);
+    client_cluster_close(&cluster);
+    return error == WIRE_OK && plan.wish == 1 ? NULL : "the managers have not logged the order";
 }
 
 /* A new machine takes the place of s0.2, whose peers' logs do not all reach back (server/catch_up.h).
@@ -121,9 +123,8 @@ static int be_guest(struct world *world, const char *own)
     const char *managers[] = {world_managers(world)};
     struct node node = {.replica = 2, .replica_count = 3, .seats = 3, .backer_path = own};
     struct joiner joiner;
-    enum wire_map_verdict verdict;
     joiner_init(&joiner, &(struct join_flags){.replica = 2, .replica_count = 3}, 1);
-    if (client_read_shape(managers, 1, false, -1, &verdict, &joiner.shape) != WIRE_OK)
+    if (client_read_shape(managers, 1, false, -1, &joiner.shape) != WIRE_OK)
         return WIRE_EXIT_FAILED;
     server_catch_up(&joiner, node_base(&node));
     joiner_free(&joiner);

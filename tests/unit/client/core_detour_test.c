@@ -11,7 +11,7 @@ static struct world *world;
 static void answer_ping(wire_replica from, unsigned status, wire_replica leader)
 {
     const struct wire_message reply = {.type = WIRE_MESSAGE_REPLY,
-                                       .sender.replica = from,
+                                       .sender = {.cluster = WORLD_CLUSTER, .replica = from},
                                        .reply = {.tag = REQUEST_PING_TAG,
                                                  .status = (uint8_t)status,
                                                  .leader = leader,

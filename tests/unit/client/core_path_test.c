@@ -96,6 +96,16 @@ TEST(test_path_names_the_sends_to_repeat)
     ck_assert(change.calls == 0 && change.watches == 1u << LEADER);
 }
 
+TEST_LOOP(test_path_leaves_its_target_after_a_timeout_only_if_that_is_silent, 0, 2)
+{
+    reach(PATH_DIRECT);
+    const wire_time sent = ++now;
+    happen(_i == 0 ? LEADER_ANSWERS : LEADER_IS_SILENT);
+    path_time_out(&path, now = sent + WIRE_SECOND, path.epoch, LEADER, sent);
+    ck_assert_int_eq(path.target != LEADER, _i);
+    ck_assert_int_eq(path.not_before > now, _i);
+}
+
 /* The last status is one that no version has. */
 TEST_LOOP(test_write_is_in_doubt_until_each_send_is_refused, 0, WIRE_STATUS_COUNT + 1)
 {

@@ -32,6 +32,16 @@ static void expect_listed(struct state *state, const char *server)
     ck_assert_msg(line != NULL && strstr(line, "up") != NULL, "%s is not up in: %s", server, list);
 }
 
+static struct state *state_of(struct fake *manager)
+{
+    struct madkv *kv;
+    fake_be_manager(manager);
+    ck_assert_int_eq(madkv_open(&(struct madkv_options){.manager_addrs = fake_address(manager)}, &kv, NULL), MADKV_OK);
+    struct state *state = state_new(kv);
+    madkv_close(&kv);
+    return state;
+}
+
 TEST_CASE("client", "state", .timeout_s = 60);
 
 /* The cluster was founded anew behind the same manager, with its server elsewhere. */
@@ -39,7 +49,7 @@ TEST(test_state_looks_for_servers_that_went_elsewhere)
 {
     struct fake *manager = fake_start(FAKE_SERVES);
     struct fake *before = fake_start(FAKE_SERVES), *after = fake_start(FAKE_SERVES);
-    struct state *state = state_new(fake_address(manager), NULL);
+    struct state *state = state_of(manager);
     fake_name_server(manager, fake_address(before));
     expect_listed(state, fake_address(before));
     fake_name_server(manager, fake_address(after));
@@ -53,7 +63,7 @@ TEST(test_state_looks_for_servers_that_went_elsewhere)
 TEST(test_state_tells_that_writes_are_refused)
 {
     struct fake *manager = fake_start(FAKE_FULL);
-    struct state *state = state_new(fake_address(manager), NULL);
+    struct state *state = state_of(manager);
     char text[STATE_TEXT_BYTES] = "";
     for (int i = 0; i < TRIES && strstr(text, "full") == NULL; i++)
         state_ask(state, text);

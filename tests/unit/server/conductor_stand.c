@@ -36,9 +36,10 @@ void reply(const struct wire_message *request, enum wire_status status, uint64_t
            struct span body)
 {
     struct client_endpoint from = {request->sender.group, 0};
-    struct wire_message m = {.type = WIRE_MESSAGE_REPLY,
-                             .sender = {.role = WIRE_ROLE_API, .group = from.group},
-                             .client = conductor_connection(from)};
+    struct wire_message m = {
+        .type = WIRE_MESSAGE_REPLY,
+        .sender = {.role = WIRE_ROLE_API, .cluster = request->sender.cluster, .group = from.group},
+        .client = conductor_connection(from)};
     m.reply.tag = request->request.tag;
     m.reply.status = (uint8_t)status;
     m.reply.leader = 0;

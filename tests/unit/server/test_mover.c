@@ -120,9 +120,10 @@ static void answer(const struct wire_message *request)
 {
     struct wire_writer body = {0};
     uint32_t group = request->sender.group;
-    struct wire_message m = {.type = WIRE_MESSAGE_REPLY,
-                             .sender = {.role = WIRE_ROLE_API, .group = group},
-                             .reply = {.tag = request->request.tag, .ballot.round = 1}};
+    struct wire_message m = {
+        .type = WIRE_MESSAGE_REPLY,
+        .sender = {.role = WIRE_ROLE_API, .cluster = request->sender.cluster, .group = group},
+        .reply = {.tag = request->request.tag, .ballot.round = 1}};
     pass(WIRE_MS);
     if (group == WIRE_GROUP_MANAGERS && are_managers_down)
         return;

@@ -17,11 +17,11 @@ enum {
 
 /* Reads the last slot that a replica has applied, and the last one in its durable checkpoint.
  * Returns NULL, or why the replica does not tell them. */
-static const char *look(const char *address, wire_slot *applied, wire_slot *saved)
+static const char *look(struct client_node node, wire_slot *applied, wire_slot *saved)
 {
-    struct client_status status = status_ask(address, ANSWER_MS);
+    struct client_status status = status_ask(node, ANSWER_MS);
     if (status.error != WIRE_OK) /* one answer may be late */
-        status = status_ask(address, ANSWER_MS);
+        status = status_ask(node, ANSWER_MS);
     bool known =
         status_has(&status, "applier.applied_slot") && status_has(&status, "applier.saved_slot");
     *applied = status_applied(&status);
@@ -33,11 +33,11 @@ static const char *look(const char *address, wire_slot *applied, wire_slot *save
 
 /* Sets *slot to the last slot that the replica has applied, and waits until a durable checkpoint
  * holds it. Returns NULL, or what went wrong. */
-static const char *save(const struct client_order *order, wire_slot *slot)
+static const char *save(struct client_node node, const struct client_order *order, wire_slot *slot)
 {
     wire_slot applied, saved;
     enum wire_admin_outcome outcome = WIRE_ADMIN_DONE;
-    const char *problem = look(order->address, slot, &saved);
+    const char *problem = look(node, slot, &saved);
     struct retry retry = {.pause_ms = LOOK_AGAIN_MS, .deadline = client_clock() + PATIENCE};
     wire_time order_at = 0;
     while (problem == NULL && saved < *slot) {
@@ -51,7 +51,7 @@ static const char *save(const struct client_order *order, wire_slot *slot)
         }
         if (!retry_wait(&retry))
             return "did not complete a checkpoint within 10 minutes";
-        problem = look(order->address, &applied, &saved);
+        problem = look(node, &applied, &saved);
     }
     return problem;
 }
@@ -86,7 +86,8 @@ static int run(const struct admin *admin, int count, char **arguments)
                                      .action = WIRE_ADMIN_CHECKPOINT};
         wire_node_text(order.group, (wire_replica)(i % map->server_rf), node);
         wire_say_fleeting("%s: checkpoint %u of %u", node, i + 1, map->server_count);
-        const char *problem = save(&order, &slot);
+        const char *problem = save(
+            client_node_of(&shape, order.group, (wire_replica)(i % map->server_rf)), &order, &slot);
         failed += problem != NULL;
         if (problem != NULL)
             wire_say("%s at %s: %s", node, order.address, problem);

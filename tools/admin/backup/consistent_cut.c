@@ -7,7 +7,6 @@
 
 #include "actors/os/random.h"
 #include "server/store/kv_founding.h"
-#include "tools/admin/backup/leaders.h"
 #include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/backup/stream.h"
 #include "tools/admin/retry.h"
@@ -15,23 +14,26 @@
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 
-#define PAUSE_TRIES 20 /* another backup or an election may interfere */
-#define TRIES 5        /* a giver may crash */
-#define MOVE_TRIES 20  /* hash slots may be moving */
+#define PAUSE_TRIES 20                 /* another backup or an election may interfere */
+#define TRIES 5                        /* a giver may crash */
+#define MOVE_TRIES 20                  /* hash slots may be moving */
+#define ANSWER_TIME (10 * WIRE_SECOND) /* allows for an election */
+#define CATCH_UP_TIME WIRE_SECOND      /* for a follower to show that it is current */
 #define SAY_EVERY (WIRE_SECOND / 2)
 
-enum { LOOK_MS = 1, FAR_SLOTS = 5000 };
+enum { LOOK_MS = 1, AGAIN_MS = 20 };
 
 struct taking {
-    const struct wire_shape *shape;                  /* of the cluster */
-    const struct wire_map *map;                      /* the servers' addresses */
-    bool has_moved;                                  /* a hash slot has no owner, or two */
-    uint32_t count;                                  /* partitions */
-    struct leaders *leaders;                         /* for PAUSE and RESUME */
-    const struct archive_place *place;               /* the directory */
-    uint64_t rate;                                   /* bytes a second, at most */
-    uint64_t givers[WIRE_PARTITION_COUNT_MAX];       /* by partition: the giver */
-    uint64_t slots[WIRE_PARTITION_COUNT_MAX];        /* by partition: slot of the cut */
+    const struct wire_shape *shape;            /* of the cluster */
+    const struct wire_map *map;                /* the servers' addresses */
+    bool has_moved;                            /* a hash slot has no owner, or two */
+    uint32_t count;                            /* partitions */
+    struct client_cluster *cluster;            /* for PAUSE and RESUME */
+    const struct archive_place *place;         /* the directory */
+    uint64_t rate;                             /* bytes a second, at most */
+    uint64_t givers[WIRE_PARTITION_COUNT_MAX]; /* by partition: the giver */
+    unsigned failed[WIRE_PARTITION_COUNT_MAX]; /* likewise: a bit for each giver that failed */
+    uint64_t slots[WIRE_PARTITION_COUNT_MAX];  /* by partition: slot of the cut */
     struct stream streams[WIRE_PARTITION_COUNT_MAX]; /* by partition */
     struct consistent_cut *cut;                      /* the result */
 };
@@ -67,55 +69,128 @@ static bool has_all_slots(const struct taking *self)
     return settle_is_whole(self->cut->settle, &excused);
 }
 
-/* --- who gives -------------------------------------------------------------------------------- */
+/* --- PAUSE and RESUME ------------------------------------------------------------------------- */
 
-/* Rates a replica as the giver of its partition's state: higher is better, 0 is unfit. A leader
- * rates low, as it has other work. */
-static int rank(const struct client_status *status, uint64_t applied_most)
+static void say_failure(uint32_t partition, enum client_reason reason)
 {
-    if (!status_has(status, "checkpoint.under_way") ||
-        status_number(status, "chain.whole", 1) == 0 ||
-        status_applied(status) + FAR_SLOTS < applied_most)
-        return 0;
-    if (status_leads(status))
-        return 1;
-    return status_number(status, "checkpoint.under_way", 0) != 0 ? 2 : 3;
+    if (client_ask_refusal() != NULL)
+        wire_say("%s", client_ask_refusal());
+    else if (reason == CLIENT_REASON_REFUSED)
+        wire_say("partition %u: a replica is down, or of a version that knows no backups: start "
+                 "all of its replicas with this version",
+                 partition);
+    else
+        wire_say("partition %u has no leader that answers: is a majority of its replicas up?",
+                 partition);
 }
 
-static bool choose_giver(struct taking *self, uint32_t partition, const struct survey *survey,
-                         unsigned turn)
+/* Sends each partition that takes part the call with `id` and its entry of `numbers`, and replaces the
+ * entry by the answer. On failure says why and returns false. */
+static bool ask_all(struct taking *self, enum wire_call_kind kind, uint64_t id, uint64_t *numbers)
 {
-    uint8_t rf = self->map->server_rf;
-    uint64_t most = status_applied(survey_newest(survey, partition));
-    int best = 0;
-    for (unsigned i = 0; i < rf; i++) {
-        wire_replica replica = (wire_replica)((i + turn) % rf);
-        int good = rank(survey_replica(survey, partition, replica), most);
-        if (good > best) {
-            best = good;
-            self->givers[partition] = replica;
-        }
+    struct client_ask asks[WIRE_PARTITION_COUNT_MAX];
+    struct client_done dones[WIRE_PARTITION_COUNT_MAX];
+    struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + ADMIN_QUEST_TIME};
+    size_t count = 0, failed;
+    for (uint32_t i = 0; i < self->count; i++) {
+        if (takes_part(self, i))
+            asks[count++] =
+                (struct client_ask){kind,           .timeout = ANSWER_TIME, .of_partition = true,
+                                    .partition = i, .session = id,          .number = numbers[i]};
     }
-    if (best == 0 && status_is_partial(survey_best(survey, partition)))
+    do {
+        client_cluster_ask(self->cluster, asks, count, dones);
+        failed = count;
+        for (size_t i = 0; i < count; i++) {
+            numbers[asks[i].partition] = dones[i].session;
+            failed = dones[i].outcome == CLIENT_OK ? failed : i;
+            buf_unref(&dones[i].result);
+        }
+    } while (failed < count && dones[failed].reason == CLIENT_REASON_REFUSED && retry_wait(&retry));
+    if (failed < count)
+        say_failure(asks[failed].partition, dones[failed].reason);
+    return failed == count;
+}
+
+/* --- who gives -------------------------------------------------------------------------------- */
+
+/* What makes a replica a good giver, the least important first. A leader has other work. */
+enum merit { IS_ABLE = 1, IS_IDLE = 2, FOLLOWS = 4, HAS_NOT_FAILED = 8, IS_CURRENT = 16 };
+
+static bool is_able(const struct client_status *status)
+{
+    return status_has(status, "checkpoint.under_way") &&
+           status_number(status, "chain.whole", 1) != 0;
+}
+
+/* Asks the replicas again that were able in the survey. One that has applied more than any had then is
+ * current. Returns true if waiting would not bring a better giver. */
+static bool choose_giver(struct taking *self, uint32_t partition, const struct survey *survey)
+{
+    struct client_node nodes[WIRE_REPLICA_COUNT_MAX] = {0};
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
+    const uint64_t most = status_applied(survey_newest(survey, partition));
+    const uint8_t rf = self->map->server_rf;
+    int best = 0, possible = IS_CURRENT;
+    for (wire_replica i = 0; i < rf; i++) {
+        if (is_able(survey_replica(survey, partition, i)))
+            nodes[i] = client_node_of(self->shape, partition, i);
+    }
+    client_status_of(nodes, rf, STATUS_MS, answers);
+    for (wire_replica i = 0; i < rf; i++) {
+        const struct client_status *before = survey_replica(survey, partition, i);
+        const int merit = IS_ABLE +
+                          IS_IDLE * (status_number(before, "checkpoint.under_way", 1) == 0) +
+                          FOLLOWS * !status_leads(before) +
+                          HAS_NOT_FAILED * ((self->failed[partition] >> i & 1) == 0) +
+                          IS_CURRENT * (status_applied(&answers[i]) > most);
+        if (is_able(before) && merit > best) {
+            best = merit;
+            self->givers[partition] = i;
+        }
+        if (is_able(before) && (merit | IS_CURRENT) > possible)
+            possible = merit | IS_CURRENT;
+        wire_writer_free(&answers[i].figures);
+    }
+    return best >= possible;
+}
+
+/* Says why if it returns false. */
+static bool has_giver(const struct survey *survey, uint32_t partition)
+{
+    for (wire_replica i = 0; i < survey->group_size; i++) {
+        if (is_able(survey_replica(survey, partition, i)))
+            return true;
+    }
+    if (status_is_partial(survey_best(survey, partition)))
         wire_say("partition %u: no replica can give its state; one %s", partition,
                  status_partial_text);
-    else if (best == 0 && survey_best(survey, partition) != NULL)
+    else if (survey_best(survey, partition) != NULL)
         wire_say("partition %u: no replica that is up can give its state: do they keep it in "
                  "memory only?",
                  partition);
-    else if (best == 0)
+    else
         wire_say("partition %u: no replica answers; if it is lost for good, --lost s%u leaves it "
                  "out",
                  partition, partition);
-    return best > 0;
+    return false;
 }
 
-static bool choose_givers(struct taking *self, unsigned turn)
+/* An idle RESUME gives each replica a new slot to apply. It also finds the way to each leader, and
+ * turns the feature on, before any client has to wait. */
+static bool choose_givers(struct taking *self)
 {
+    uint64_t none[WIRE_PARTITION_COUNT_MAX] = {0};
     struct survey survey = survey_servers(self->shape, self->count);
     bool all = true;
     for (uint32_t i = 0; all && i < self->count; i++)
-        all = !takes_part(self, i) || choose_giver(self, i, &survey, turn);
+        all = !takes_part(self, i) || has_giver(&survey, i);
+    all = all && ask_all(self, WIRE_CALL_RESUME, random_u64(), none);
+    struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + CATCH_UP_TIME};
+    for (uint32_t i = 0; all && i < self->count; i++) {
+        while (takes_part(self, i) && !choose_giver(self, i, &survey) && retry_wait(&retry))
+            continue;
+    }
     survey_free(&survey);
     return all;
 }
@@ -129,9 +204,9 @@ static bool pause_once(struct taking *self, uint64_t id, bool *answered)
     uint64_t ended[WIRE_PARTITION_COUNT_MAX];
     bool counts = true;
     memcpy(self->slots, self->givers, sizeof self->slots);
-    *answered = leaders_ask(self->leaders, WIRE_CALL_PAUSE, id, self->slots);
+    *answered = ask_all(self, WIRE_CALL_PAUSE, id, self->slots);
     memcpy(ended, self->slots, sizeof ended);
-    *answered = *answered && leaders_ask(self->leaders, WIRE_CALL_RESUME, id, ended);
+    *answered = *answered && ask_all(self, WIRE_CALL_RESUME, id, ended);
     for (uint32_t i = 0; i < self->count; i++)
         counts =
             counts && (self->slots[i] != 0 || !takes_part(self, i)) && ended[i] == self->slots[i];
@@ -140,12 +215,8 @@ static bool pause_once(struct taking *self, uint64_t id, bool *answered)
 
 static bool find_point(struct taking *self)
 {
-    uint64_t none[WIRE_PARTITION_COUNT_MAX] = {0};
     struct retry retry = {.pause_ms = 100, .backs_off = true, .tries_max = PAUSE_TRIES};
-    /* An idle RESUME finds the leaders and turns the feature on before any client has to wait. */
-    bool answered = leaders_ask(self->leaders, WIRE_CALL_RESUME, random_u64(), none);
-    if (!answered)
-        return false;
+    bool answered;
     do {
         self->cut->archive.id = random_u64();
         if (pause_once(self, self->cut->archive.id, &answered))
@@ -257,6 +328,7 @@ static int fetch(struct taking *self, bool *again)
     *again = state == STREAM_LOST;
     for (uint32_t i = 0; i < begun; i++) {
         self->cut->archive.parts[i] = self->cut->files[i].part;
+        self->failed[i] |= (unsigned)(self->streams[i].state == STREAM_LOST) << self->givers[i];
         stream_end(&self->streams[i]);
     }
     if (status != WIRE_EXIT_OK || state == STREAM_DONE)
@@ -270,8 +342,8 @@ static int take(struct taking *self, const struct admin *admin)
     for (unsigned i = 0; i < TRIES; i++) {
         bool again;
         uint64_t turn = RESTORE_ANY_TURN;
-        if (!restore_lock_stays_free(admin, &turn) || !choose_givers(self, i) ||
-            !find_point(self) || !restore_lock_stays_free(admin, &turn))
+        if (!restore_lock_stays_free(admin, &turn) || !choose_givers(self) || !find_point(self) ||
+            !restore_lock_stays_free(admin, &turn))
             return WIRE_EXIT_FAILED;
         int status = fetch(self, &again);
         if (!again || self->has_moved)
@@ -295,11 +367,7 @@ static int take_once(struct consistent_cut *cut, const struct admin *admin,
     self->map = map;
     self->count = wire_map_partition_count(map);
     self->cut = cut;
-    self->leaders = leaders_new(map);
-    for (uint32_t i = 0; i < self->count; i++) {
-        if (!takes_part(self, i))
-            leaders_leave_out(self->leaders, i);
-    }
+    self->cluster = admin->cluster;
     self->place = place;
     self->rate = rate_mb * 1000000;
     cut->archive.cluster = map->cluster;
@@ -311,7 +379,6 @@ static int take_once(struct consistent_cut *cut, const struct admin *admin,
         cut->archive.tags = shape->has_tags ? ARCHIVE_TAGS_ON : ARCHIVE_TAGS_OFF;
     }
     *has_moved = self->has_moved;
-    leaders_free(&self->leaders);
     free(self);
     return status;
 }

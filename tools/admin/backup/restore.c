@@ -14,7 +14,6 @@
 #include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/cluster/reshape.h"
-#include "tools/admin/home.h"
 #include "tools/admin/progress.h"
 #include "wire/cli/say.h"
 #include "wire/cluster/origin.h"
@@ -264,8 +263,7 @@ static void restore_locked(struct restore *self, const struct archive_place *pla
 {
     struct client_net_config config = {.core = self->admin->managers.core,
                                        .notice = client_say_notice};
-    config.core.cluster = admin_home_cluster();
-    config.core.takes_any_cluster = false;
+    config.core.cluster = client_cluster_id(self->admin->cluster);
     struct wire_shape shape = {0};
     if (!admin_learn_shape(self->admin, &shape)) {
         self->status = WIRE_EXIT_FAILED;

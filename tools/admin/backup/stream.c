@@ -1,5 +1,6 @@
 #include "tools/admin/backup/stream.h"
 
+#include "client/core/sender.h"
 #include "server/machine/kv_machine.h"
 #include "smr/applier/image.h"
 #include "smr/snapshot/receiver.h"
@@ -107,11 +108,21 @@ static wire_time rest_after(const struct stream *self, wire_time took, size_t by
     return self->pace.busy ? 3 * smr_pace_rest(&self->pace, took, bytes) : 0;
 }
 
-static void take_status(struct stream *self, wire_time now, struct span figures)
+/* A giver that is cut off from its leader answers, but never reaches the slot of the state. */
+static void take_status(struct stream *self, wire_time now, const struct wire_message *m)
 {
+    const struct client_node giver = {NULL, self->at.cluster, self->at.group, self->giver,
+                                      self->incarnation};
     struct wire_figure applied;
-    if (wire_figure_find(figures, "applier.applied_slot", &applied))
+    if (client_sender_judge(giver, &m->sender, buf_span(m->payload)) != CLIENT_SENDER_MEANT)
+        return;
+    if (wire_figure_find(buf_span(m->payload), "applier.applied_slot", &applied)) {
         smr_pace_note(&self->pace, now, applied.number, 0);
+        if (applied.number == self->applied && applied.number < self->at.snapshot)
+            return;
+        self->applied = applied.number;
+    }
+    self->working_at = now;
 }
 
 static void take_denial(struct stream *self, wire_time now,
@@ -141,7 +152,7 @@ static void take(struct stream *self, const struct wire_message *m, wire_time *n
                m->snapshot_denied.snapshot == self->at.snapshot) {
         take_denial(self, now, &m->snapshot_denied);
     } else if (m->type == WIRE_MESSAGE_STATUS) {
-        take_status(self, now, buf_span(m->payload));
+        take_status(self, now, m);
     }
 }
 
@@ -165,7 +176,8 @@ void stream_work(struct stream *self, wire_time *next_at, uint64_t rate)
         return;
     if (up && now >= self->look_at)
         ask_status(self, now);
-    wire_time patience = up && self->image.size == 0 ? SAVE_PATIENCE : SILENCE;
+    const bool is_saving = self->image.size == 0 && now - self->working_at < SILENCE;
+    wire_time patience = is_saving ? SAVE_PATIENCE : SILENCE;
     if (now - self->heard_at > patience)
         self->state = STREAM_LOST;
     else if (up && now >= self->ask_at && (self->asked_at == 0 || now - self->asked_at > ASK_AGAIN))

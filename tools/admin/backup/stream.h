@@ -30,7 +30,9 @@ struct stream {
     wire_time heard_at;           /* when the last piece arrived, or the stream began */
     wire_time ask_at;             /* when to send the next request */
     struct smr_pace pace;         /* tracks whether the giver serves clients */
-    wire_time look_at;            /* when to ask the giver for its STATUS again */
+    wire_slot applied;            /* by its last STATUS */
+    wire_time working_at; /* when a STATUS last showed it at the state, or on its way there */
+    wire_time look_at;    /* when to ask the giver for its STATUS again */
 };
 
 /* Connects to the giver's client address. The caller has set incarnation, at, giver, file and

@@ -25,7 +25,7 @@ static struct finding look(const struct admin *admin)
         const struct client_status *answer = &survey.answers[i];
         if (answer->refusal != NULL)
             found.refusal = admin_problem("%s: %s", admin->managers.texts[i], answer->refusal);
-        if (!status_is_complete(answer) || answer->sender.group != WIRE_GROUP_MANAGERS)
+        if (!status_is_complete(answer))
             found.silent = admin->managers.texts[i];
         else if (found.cluster == 0)
             found.cluster = client_status_cluster(answer);

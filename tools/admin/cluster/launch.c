@@ -31,7 +31,7 @@ static void learn_peers(const struct cluster *cluster, const struct wire_seat *s
         const struct wire_seat peer = {.group = seat->group, .replica = r};
         if (r == seat->replica || !lacks_any(cluster, seat, peers))
             continue;
-        struct client_status status = status_ask(cluster_address(cluster, &peer), STATUS_MS);
+        struct client_status status = status_ask(cluster_node(cluster, &peer), STATUS_MS);
         for (wire_replica of = 0; of < WIRE_REPLICA_COUNT_MAX; of++) {
             char name[WIRE_FIGURE_NAME_MAX];
             snprintf(name, sizeof name, "peer_%u.address", of);

@@ -99,12 +99,11 @@ static bool do_managers_answer(const struct wire_topology *stored)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
     struct wire_shape shape = {0};
-    enum wire_map_verdict verdict;
     for (uint32_t i = 0; i < stored->managers.count; i++)
         addresses[i] = stored->managers.seats[i].api;
     bool answer = stored->managers.count > 0 &&
                   client_read_shape(addresses, stored->managers.count, false,
-                                    ADMIN_QUEST_TIME / WIRE_MS, &verdict, &shape) == WIRE_OK &&
+                                    ADMIN_QUEST_TIME / WIRE_MS, &shape) == WIRE_OK &&
                   shape.map.cluster == stored->shape.map.cluster;
     wire_shape_free(&shape);
     return answer;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "tools/admin/cluster/launch.h"
-#include "tools/admin/home.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "wire/cli/say.h"
@@ -23,20 +22,13 @@ static const struct wire_flag flags[] = {
 
 /* --- the addresses ---------------------------------------------------------------------------- */
 
-static bool is_there(const struct client_status *status, const struct wire_seat *seat)
-{
-    return status->error == WIRE_OK && status->sender.group == seat->group &&
-           status->sender.replica == seat->replica &&
-           !picture_is_foreign(status, admin_home_cluster());
-}
-
 /* Returns true if the node still answers at its old address. A manager needs no order to start at a
  * new one, so with --with_disk it may answer there already. */
 static bool is_alive(const struct cluster *cluster, const struct wire_seat *seat)
 {
-    struct client_status status = status_ask_once(cluster_address(cluster, seat), STATUS_MS);
+    struct client_status status = status_ask_once(cluster_node(cluster, seat), STATUS_MS);
     wire_writer_free(&status.figures);
-    return is_there(&status, seat) &&
+    return status.error == WIRE_OK &&
            !(with_disk && strcmp(cluster_address(cluster, seat), seat->api) == 0);
 }
 
@@ -86,10 +78,12 @@ static const char *order_move(const struct admin *admin, const struct wire_seat 
 /* --- afterwards ------------------------------------------------------------------------------- */
 
 /* Shows how far the new node is. Returns true once it votes and, in a chain, holds all data. */
-static bool votes(const struct wire_seat *seat, const char *node)
+static bool votes(const struct cluster *cluster, const struct wire_seat *seat, const char *node)
 {
-    struct client_status status = status_ask_once(seat->api, STATUS_MS);
-    bool is_up = is_there(&status, seat);
+    struct client_node moved = cluster_node(cluster, seat);
+    moved.address = seat->api;
+    struct client_status status = status_ask_once(moved, STATUS_MS);
+    bool is_up = status.error == WIRE_OK;
     bool done = is_up && status_is_complete(&status) &&
                 status_number(&status, "acceptor.admitted", 0) != 0 &&
                 status_number(&status, "chain.whole", 1) != 0;
@@ -139,7 +133,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (admin->json)
         admin_print_texts("node", node, "problem", problem, "command", command, NULL);
     fflush(stdout);
-    while (problem == NULL && waits && !votes(&seat, node))
+    while (problem == NULL && waits && !votes(&cluster, &seat, node))
         retry_wait(&(struct retry){.pause_ms = LOOK_AGAIN_MS});
     wire_writer_free(&text);
     cluster_free(&cluster);

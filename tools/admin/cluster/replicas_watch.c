@@ -6,7 +6,7 @@
 #include "tools/admin/progress.h"
 #include "tools/admin/retry.h"
 #include "tools/monitor/change.h"
-#include "tools/admin/home.h"
+#include "tools/monitor/gather.h"
 #include "wire/cli/say.h"
 
 enum { LOOK_AGAIN_MS = 200, LINE_BYTES = 160 };
@@ -47,9 +47,8 @@ static unsigned count_told(const struct picture_group *group, const struct wire_
 static bool is_done(struct resize *self, const struct picture_group *group)
 {
     struct wire_plan plan;
-    enum wire_error error =
-        client_read_plan(self->admin->managers.texts, self->admin->managers.count, self->cluster,
-                         group->id, ADMIN_MANAGERS_MS, &plan);
+    enum wire_error error = client_cluster_plan(self->admin->cluster, self->cluster, group->id,
+                                                ADMIN_MANAGERS_MS, &plan);
     if (error != WIRE_OK)
         return error == WIRE_MALFORMED;
     self->is_overruled = plan.wish != self->wish;
@@ -111,8 +110,7 @@ static bool look(struct resize *self, struct gather *gather)
 bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, bool of_managers,
                     uint8_t seats, bool waits)
 {
-    const struct gather_targets targets = admin_home_targets(admin);
-    struct gather *gather = gather_new(&targets);
+    struct gather *gather = gather_of(admin->cluster);
     struct resize *self = wire_calloc(1, sizeof *self);
     self->admin = admin;
     self->cluster = shape->map.cluster;

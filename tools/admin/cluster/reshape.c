@@ -93,9 +93,8 @@ bool reshape_take_p2p(const struct client_status *node, struct wire_seat *seat)
 static bool is_that(const struct cluster *cluster, const struct wire_seat *seat,
                     const struct wire_sender *found)
 {
-    /* A manager signs with a hash of its flags, not with the cluster's id. */
-    return (seat->group == WIRE_GROUP_MANAGERS || found->cluster == cluster->shape.map.cluster) &&
-           found->group == seat->group && found->replica == seat->replica;
+    const struct client_node meant = client_node_of(&cluster->shape, seat->group, seat->replica);
+    return client_sender_judge(meant, found, span_text("")) != CLIENT_SENDER_STRANGER;
 }
 
 /* Returns true if that node of this cluster answers at its address. */

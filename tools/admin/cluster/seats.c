@@ -4,9 +4,9 @@
 #include <strings.h>
 
 #include "actors/topology_file.h"
+#include "client/net/survey.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
-#include "tools/monitor/picture.h"
 #include "wire/cli/say.h"
 
 enum { LOOK_AGAIN_MS = 50 }; /* the first pause while a group has no leader */
@@ -15,10 +15,11 @@ enum { LOOK_AGAIN_MS = 50 }; /* the first pause while a group has no leader */
 
 static void learn_managers(const struct admin *admin, struct cluster *cluster)
 {
-    struct client_managers list;
-    client_managers_init(&list, admin->managers.texts, admin->managers.count);
-    client_managers_follow(&list, &cluster->shape);
-    client_find_managers(&list, STATUS_MS);
+    struct client_survey survey = {admin->cluster, .status_ms = STATUS_MS, .skips_servers = true};
+    client_survey_ask(&survey);
+    client_survey_free(&survey);
+    const struct client_managers list =
+        *client_core_managers(client_net_core(client_cluster_net(admin->cluster)));
     cluster->manager_count = list.total;
     for (wire_replica i = 0; i < list.total; i++) {
         wire_replica place = client_managers_place(&list, i);
@@ -33,8 +34,8 @@ bool cluster_learn(const struct admin *admin, struct cluster *cluster)
     if (!admin_learn_shape(admin, &cluster->shape))
         return false;
     if (cluster->shape.seats.count == 0 && /* older managers omit them from the shape */
-        client_read_moves(admin->managers.texts, admin->managers.count, ADMIN_MANAGERS_MS,
-                          &cluster->shape.seats) == WIRE_DAMAGED) {
+        client_cluster_moves(admin->cluster, ADMIN_MANAGERS_MS, &cluster->shape.seats) ==
+            WIRE_DAMAGED) {
         wire_say("the managers' list of moved nodes is malformed");
         cluster_free(cluster);
         return false;
@@ -117,15 +118,21 @@ const char *cluster_address(const struct cluster *cluster, const struct wire_sea
         .address;
 }
 
+struct client_node cluster_node(const struct cluster *cluster, const struct wire_seat *seat)
+{
+    struct client_node node = client_node_of(&cluster->shape, seat->group, seat->replica);
+    node.address = cluster_address(cluster, seat);
+    return node;
+}
+
 /* --- who leads -------------------------------------------------------------------------------- */
 
 static wire_replica ask_who_leads(const struct cluster *cluster, uint32_t group)
 {
     for (wire_replica i = 0; i < cluster_group_size(cluster, group); i++) {
         const struct wire_seat seat = {.group = group, .replica = i};
-        struct client_status status = status_ask_once(cluster_address(cluster, &seat), STATUS_MS);
-        bool leads = status_leads(&status) && status.sender.group == group &&
-                     !picture_is_foreign(&status, cluster->shape.map.cluster);
+        struct client_status status = status_ask_once(cluster_node(cluster, &seat), STATUS_MS);
+        bool leads = status_leads(&status);
         wire_writer_free(&status.figures);
         if (leads)
             return seat.replica;

@@ -30,6 +30,7 @@ void cluster_take_addresses(const struct admin *admin, const char *given, bool n
                             struct wire_seat *seat);
 /* Returns the node's address for clients; empty if it is unknown. */
 const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat);
+struct client_node cluster_node(const struct cluster *cluster, const struct wire_seat *seat);
 /* Returns the number of replicas in the group. */
 uint8_t cluster_group_size(const struct cluster *cluster, uint32_t group);
 

@@ -48,7 +48,9 @@ static const char *check_managers(const struct cluster *cluster, struct wire_sha
     if (now->voters == call->replicas || now->before == call->replicas)
         return NULL;
     for (wire_replica i = 0; i < cluster->manager_count && i < call->replicas; i++) {
-        struct client_status manager = status_ask(cluster->managers[i], STATUS_MS);
+        struct client_status manager = status_ask(
+            cluster_node(cluster, &(struct wire_seat){.group = WIRE_GROUP_MANAGERS, .replica = i}),
+            STATUS_MS);
         const char *fault = NULL;
         if (!status_is_complete(&manager))
             fault = "does not answer: the managers that stay have to be up when the change begins";
@@ -73,7 +75,9 @@ static const char *await_port(const struct cluster *cluster)
     struct retry retry = {.pause_ms = LOOK_AGAIN_MS, .deadline = client_clock() + CLUSTER_PATIENCE};
     bool is_open = false;
     do {
-        struct client_status manager = status_ask(cluster->managers[0], STATUS_MS);
+        struct client_status manager = status_ask(
+            cluster_node(cluster, &(struct wire_seat){.group = WIRE_GROUP_MANAGERS, .replica = 0}),
+            STATUS_MS);
         is_open = status_number(&manager, "peers.port_is_open", 0) != 0;
         wire_writer_free(&manager.figures);
     } while (!is_open && retry_wait(&retry));

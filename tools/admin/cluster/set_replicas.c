@@ -77,10 +77,9 @@ static const char *name_returning(const struct wire_shape *shape, const struct s
         !is_unlisted(survey, seat.group, seat.replica))
         return NULL;
     snprintf(seat.api, sizeof seat.api, "%s", address);
-    struct client_status server = status_ask(address, STATUS_MS);
-    bool is_found = server.sender.cluster == shape->map.cluster &&
-                    server.sender.group == seat.group && server.sender.replica == seat.replica &&
-                    reshape_take_p2p(&server, &seat);
+    struct client_status server =
+        status_ask(client_node_of(shape, seat.group, seat.replica), STATUS_MS);
+    bool is_found = server.error == WIRE_OK && reshape_take_p2p(&server, &seat);
     wire_writer_free(&server.figures);
     if (is_found)
         wire_seats_put(named, &seat);
@@ -98,8 +97,8 @@ static bool takes_back(const struct admin *admin, const struct wire_map *map, ui
                        uint8_t replicas)
 {
     struct wire_plan plan;
-    return client_read_plan(admin->managers.texts, admin->managers.count, map->cluster, partition,
-                            ADMIN_MANAGERS_MS, &plan) == WIRE_OK &&
+    return client_cluster_plan(admin->cluster, map->cluster, partition, ADMIN_MANAGERS_MS, &plan) ==
+               WIRE_OK &&
            (plan.electorate.voters == replicas || plan.electorate.before == replicas);
 }
 

@@ -45,8 +45,8 @@ static bool learn_partition(const struct admin *admin, const struct wire_shape *
     group->seats = group->voters = shape->map.server_rf;
     if (shape->orders == 0 || admin == NULL)
         return true;
-    if (client_read_plan(admin->managers.texts, admin->managers.count, shape->map.cluster,
-                         group->id, ADMIN_MANAGERS_MS, &plan) != WIRE_OK) {
+    if (client_cluster_plan(admin->cluster, shape->map.cluster, group->id, ADMIN_MANAGERS_MS,
+                            &plan) != WIRE_OK) {
         wire_say("the managers did not name the voters of s%" PRIu32 "; repeat the command",
                  group->id);
         return false;

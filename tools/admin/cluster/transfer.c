@@ -37,7 +37,7 @@ static bool would_hand_back(const struct cluster *cluster, wire_replica leader,
         return false;
     for (wire_replica i = 0; i < cluster->shape.founded_replicas; i++) {
         const struct wire_seat founded = {.group = to->group, .replica = i};
-        struct client_status status = status_ask(cluster_address(cluster, &founded), STATUS_MS);
+        struct client_status status = status_ask(cluster_node(cluster, &founded), STATUS_MS);
         bool is_up = status.error == WIRE_OK || i == leader;
         uint64_t preferred = status_number(&status, "proposer.preferred_replica", UINT64_MAX);
         wire_writer_free(&status.figures);
