@@ -1,5 +1,4 @@
-/* The cluster's state in a word or two, for a prompt. Blocks for at most STATE_MAP_MS the first
- * time and STATE_ASK_MS each time. One thread. */
+/* The cluster's state in a word or two, for a prompt. It blocks as client_survey_ask does. One thread. */
 #ifndef MADKV_CLIENT_STATE_H
 #define MADKV_CLIENT_STATE_H
 

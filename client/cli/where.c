@@ -35,12 +35,14 @@ static void ask_owners(struct owners *owners, int64_t wait_ms)
     }
 }
 
-/* A read also reaches a leader that this machine cannot connect to. */
+/* A read also reaches a leader that this machine cannot connect to, and shows that an old shape still
+ * has the right partition. */
 static size_t read_leader(struct client_cluster *cluster, uint32_t partition, struct span key,
                           int64_t wait_ms)
 {
     struct buf *get = wire_kv_call_to_buf(&(struct wire_kv_call){.op = WIRE_KV_GET, .key = key});
-    const struct client_ask ask = {WIRE_CALL_READ, buf_span(get), wait_ms * WIRE_MS,
+    const struct client_ask ask = {WIRE_CALL_READ, buf_span(get),
+                                   wire_time_min(wait_ms, WHERE_WAIT_MS) * WIRE_MS,
                                    .of_partition = true, .partition = partition};
     struct client_done done;
     client_cluster_ask(cluster, &ask, 1, &done);
@@ -66,22 +68,24 @@ static void describe(const struct owners *owners, struct where_place *place)
 static const char *find_by_shape(struct client_cluster *cluster, struct span key, int64_t wait_ms,
                                  struct where_place *place)
 {
-    if (client_cluster_learn(cluster, wait_ms) == WIRE_NOT_FOUND)
+    static const char silence[] = "the managers do not answer, and only they know the partitions";
+    const enum wire_error error = client_cluster_learn(cluster, wait_ms);
+    if (error == WIRE_NOT_FOUND)
         return "the managers have founded no cluster yet";
     if (client_ask_stranger() != NULL || client_ask_refusal() != NULL)
         return client_ask_stranger() != NULL ? client_ask_stranger() : client_ask_refusal();
     struct wire_shape shape = client_cluster_shape(cluster);
     struct owners owners = {.count = shape.map.server_rf};
     if (shape.map.cluster == 0)
-        return "the managers do not answer, and only they know the partitions";
+        return silence;
     for (size_t i = 0; i < owners.count; i++)
         owners.nodes[i] = client_node_of(&shape, wire_shape_owner(&shape, key), (wire_replica)i);
     ask_owners(&owners, wait_ms);
-    if (owners.leader == owners.count && owners.answers > 0)
+    if (error != WIRE_OK || (owners.leader == owners.count && owners.answers > 0))
         owners.leader = read_leader(cluster, owners.nodes[0].group, key, wait_ms);
     describe(&owners, place);
     wire_shape_free(&shape);
-    return NULL;
+    return error == WIRE_OK || owners.leader < owners.count ? NULL : silence;
 }
 
 const char *where_find(const struct madkv *kv, int64_t timeout_ms, struct span key,

@@ -287,7 +287,9 @@ struct client_heard {
     struct span figures;       /* the answer */
     wire_time asked;           /* when the question left */
 };
-/* Learns from it which cluster serves, and where its managers are. No call may be open. */
+/* The core belongs to that cluster from now on, unless it has one. */
+void client_core_settle(struct client_core *core, uint64_t cluster);
+/* Learns from a STATUS which cluster serves, and where its managers are. No call may be open. */
 void client_core_hear_status(struct client_core *core, wire_time now, const struct client_heard *status);
 /* Returns true if closing the connection to that endpoint would leave a write in doubt. */
 bool client_core_awaits_write(struct client_core *core, struct client_endpoint endpoint);

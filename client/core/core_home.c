@@ -31,6 +31,12 @@ void home_enter(struct client_core *core, uint64_t cluster)
     path_reset(&core->managers.path);
 }
 
+void client_core_settle(struct client_core *core, uint64_t cluster)
+{
+    if (core->home.lineage.ids[0] == 0)
+        home_enter(core, cluster);
+}
+
 /* --- another cluster -------------------------------------------------------------------------- */
 
 struct buf *home_explain(const struct client_core *core)

@@ -93,6 +93,7 @@ struct session {
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t id;                  /* of the open session, or 0 */
     wire_time seen;               /* when an answer last showed that it exists */
+    uint32_t old_writes;          /* open writes that have has_old_session */
     wire_time advanced;           /* since when `lowest` has been waiting for its end */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
     uint64_t next_number;         /* next to be given, from 1 */
@@ -482,7 +483,7 @@ void shape_advance(struct client_core *core);
 wire_time shape_deadline(const struct client_core *core);
 /* There is a sign that it is. */
 void shape_doubt(struct client_core *core);
-/* The call waits for a shape that is asked for now. */
+/* Asks for the shape at once, and lets the call wait for it. */
 void shape_await(struct client_core *core, struct call *call);
 /* A server has answered WRONG_GROUP: the shape is asked for after a pause, which grows with each round. */
 void shape_refused(struct client_core *core);

@@ -366,7 +366,7 @@ void reply_receive(struct client_core *core, struct group *group, wire_replica h
     if (answer.reply.kind == PATH_OF_PING || answer.reply.kind == PATH_OF_QUESTION)
         return;
     bool is_only_send = request != NULL && request->sends.first == serial && request->sends.last == serial;
-    if (answer.reply.status == WIRE_STATUS_OK)
+    if (answer.reply.status == WIRE_STATUS_OK && serial != 0) /* a CLOSE has none */
         path_note_result(&group->path, serial, is_only_send ? core->now - request->sent : WIRE_NEVER);
     if (request == NULL || request->group != group->id) {
         core->counters.duplicates++;

@@ -130,8 +130,6 @@ void client_core_hear_status(struct client_core *core, wire_time now,
     bool are_silent = !core->fixed;
     assert(core->call_count == 0 && now >= core->now);
     core->now = now;
-    if (cluster != 0 && core->home.lineage.ids[0] == 0)
-        home_enter(core, cluster);
     for (wire_replica i = 0; i < core->list.count && !core->fixed; i++) {
         if (status->sender.group == WIRE_GROUP_MANAGERS &&
             strcmp(core->list.places[i].address, status->address) == 0)

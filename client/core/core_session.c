@@ -53,12 +53,16 @@ bool session_try_number(const struct client_core *core, struct session *self, st
     return TAILQ_EMPTY(&self->waiting) && give_number(core, self, request);
 }
 
-/* Returns when to send an OPEN. If most of a full window has ended, the group is not slow. */
+/* Returns when to send an OPEN. If most of a full window has ended, the group is not slow. Writes that may wait take
+ * a server's places from the calls that would end their wait, so they get one more session at most. */
 static wire_time open_deadline(const struct client_core *core, const struct session *self)
 {
     if (TAILQ_EMPTY(&self->waiting) || self->opening != NULL || window_open(core, self))
         return WIRE_NEVER;
-    return self->id == 0 || 2 * __builtin_popcountll(self->ended) >= core->window ? 0 : self->advanced + STUCK_AFTER;
+    bool is_passed = 2 * __builtin_popcountll(self->ended) >= core->window;
+    if (self->id != 0 && TAILQ_FIRST(&self->waiting)->may_wait)
+        return is_passed && self->old_writes == 0 ? 0 : WIRE_NEVER;
+    return self->id == 0 || is_passed ? 0 : self->advanced + STUCK_AFTER;
 }
 
 wire_time session_deadline(const struct client_core *core, const struct group *group)
@@ -96,8 +100,11 @@ static void retire(struct client_core *core, const struct group *group, struct s
 {
     for (struct call *call = TAILQ_FIRST(&core->calls); call != NULL; call = TAILQ_NEXT(call, link)) {
         struct request *request = call->request;
-        if (request != NULL && request->group == group->id && request->session == self->id)
+        if (request != NULL && request->group == group->id && &group->sessions[request->may_wait] == self &&
+            session_is_current(group, request)) {
             request->has_old_session = true;
+            self->old_writes++;
+        }
     }
     if (self->lowest == self->next_number)
         send_close(core, group, self->id);
@@ -146,7 +153,7 @@ void session_note_busy(struct client_core *core, struct request *request)
 {
     struct group *group = group_find(core, request->group);
     struct session *self = &group->sessions[request->may_wait];
-    if (request_is_in_doubt(request) || request->number == session_lowest(core, request))
+    if (request->may_wait || request_is_in_doubt(request) || request->number == session_lowest(core, request))
         return;
     if (session_is_current(group, request) && self->ended != 0 && core->now >= self->advanced + CLIENT_ASK_AFTER)
         retire(core, group, self);
@@ -175,6 +182,8 @@ void session_release(struct client_core *core, struct request *request)
         number_end(&group->sessions[request->may_wait], core->now, request->number);
     else if (request->has_old_session && !core->moving && lowest_of_others(core, request) == UINT64_MAX)
         send_close(core, group, request->session);
+    if (group != NULL && request->has_old_session)
+        group->sessions[request->may_wait].old_writes--;
     request->has_old_session = false;
 }
 

@@ -47,9 +47,9 @@ struct path_replica {
 
 struct path {
     struct path_config *config; /* outlives it */
-    uint8_t replica_count;      /* of the managers: places in their list */
-    unsigned skipped;  /* a bit for each replica without a turn: a manager's former address */
-    bool is_misplaced; /* the user has listed the servers out of order */
+    unsigned skipped;      /* a bit for each replica without a turn: a manager's former address */
+    uint8_t replica_count; /* of the managers: places in their list */
+    bool is_misplaced;     /* the user has listed the servers out of order */
     struct path_replica replicas[CLIENT_MANAGER_PLACES];
 
     enum path_state state;
@@ -60,22 +60,22 @@ struct path {
     struct wire_ballot hinted; /* the newest ballot of a hint that the client has followed */
     struct wire_ballot served; /* the newest one in which a target is known to have led */
 
+    wire_replica turn;    /* the last target that no hint has named */
     wire_replica target;  /* gets the next request ... */
     wire_time not_before; /* ... but not before this time */
     uint64_t epoch;       /* counts changes of both; a failure of an earlier send changes neither */
-    wire_replica turn;    /* the last target that no hint has named */
     uint32_t hops;        /* hints followed since the last result or pause */
     uint32_t pauses;      /* pauses since the last result, or since `renewed` */
     uint32_t lost_sessions;      /* since the last result */
-    wire_time renewed;           /* when a newer ballot last made pauses short again */
     enum client_trouble trouble; /* NONE: the last answer was a result, or nothing was asked yet */
-    wire_time trouble_since;     /* when it began */
+    wire_time renewed;           /* when a newer ballot last made pauses short again */
+    wire_time trouble_since;     /* when that trouble began */
     wire_time trouble_last;      /* when it last had that reason */
 
-    wire_time asked;   /* when another replica was last asked who leads ... */
+    wire_time confirmed; /* when a replica last said that the target leads */
+    wire_time asked;     /* when another replica was last asked who leads ... */
     wire_time ask_gap; /* ... and for how long no other one is; 0: the target has answered since */
     wire_replica ask_turn;  /* that replica */
-    wire_time confirmed;    /* when a replica last said that the target leads */
     unsigned ping_rounds;   /* since the leader is silent, ... */
     wire_time pinged;       /* ... the last one at this time, ... */
     wire_replica ping_turn; /* ... through this follower */

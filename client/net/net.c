@@ -430,6 +430,12 @@ void client_net_rest(struct client_net *self, bool stays_connected)
     }
 }
 
+void client_net_settle(struct client_net *self, uint64_t cluster)
+{
+    if (self->config.cache == NULL)
+        client_core_settle(self->core, cluster);
+}
+
 void client_net_hear_status(struct client_net *self, const struct client_heard *status)
 {
     client_core_set_date(self->core, client_clock(), client_date());

@@ -70,7 +70,8 @@ bool client_net_wake_by(struct client_net *self, int eventfd);
 /* For an owner without open calls, which may not come back for long. Takes the cache's news, and closes the connections
  * that are not up; all of them unless it `stays_connected`. The next call opens them again. */
 void client_net_rest(struct client_net *self, bool stays_connected);
-/* See client_core_hear_status. */
+/* See client_core_settle and client_core_hear_status. With a cache only a call settles the cluster, since writes follow it. */
+void client_net_settle(struct client_net *self, uint64_t cluster);
 void client_net_hear_status(struct client_net *self, const struct client_heard *status);
 
 /* The next call that has ended, without any work. False: there is none. */

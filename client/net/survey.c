@@ -110,6 +110,17 @@ static void ask_nodes(struct client_survey *self)
     client_asker_round(self->asker, self->status_ms, self->answers);
 }
 
+/* Without a shape, the first server that answers names the cluster, or else the first manager. */
+static void settle(struct client_survey *self)
+{
+    for (size_t i = 0; i < self->count && self->shape.map.cluster == 0; i++) {
+        const size_t node = (self->manager_count + i) % self->count;
+        if (client_status_is_of(&self->answers[node], self->nodes[node]))
+            client_net_settle(client_cluster_net(self->cluster),
+                              client_status_cluster(&self->answers[node]));
+    }
+}
+
 static void tell_core(struct client_survey *self, const char *address,
                       const struct client_status *answer, wire_time asked)
 {
@@ -119,7 +130,22 @@ static void tell_core(struct client_survey *self, const char *address,
                                                       wire_writer_span(&answer->figures), asked});
 }
 
-/* No manager answers where it was last. It may be back at an address that it had before. */
+/* Returns true if no manager answers, or if one is silent at an address that only others have named.
+ * A given address may be the only one that works from here, as with a tunnel. */
+static bool misses_managers(const struct client_survey *self)
+{
+    size_t silent = 0;
+    for (size_t i = 0; i < self->manager_count; i++) {
+        if (client_status_is_of(&self->answers[i], self->nodes[i]))
+            continue;
+        silent++;
+        if (self->managers.moves[i] == 0 &&
+            client_managers_place(&self->managers, (wire_replica)i) >= self->managers.given_count)
+            return true;
+    }
+    return silent == self->manager_count;
+}
+
 static void ask_former_addresses(struct client_survey *self)
 {
     const char *addresses[CLIENT_MANAGER_PLACES];
@@ -148,13 +174,14 @@ static bool have_managers_moved(const struct client_survey *self)
 /* Returns true if the answers show that other nodes are to be asked. */
 static bool ask_once(struct client_survey *self)
 {
-    bool has_manager = false, is_old = false;
+    bool is_old = false;
     if (client_core_has_managers(core_of(self)) && !self->skips_servers &&
         client_clock() >= self->shape_due)
         learn_shape(self);
     list_nodes(self);
     const wire_time asked = client_clock();
     ask_nodes(self);
+    settle(self);
     for (size_t i = 0; i < self->count; i++) {
         const struct client_status *answer = &self->answers[i];
         tell_core(self, self->nodes[i].address, answer, asked);
@@ -162,14 +189,13 @@ static bool ask_once(struct client_survey *self)
             client_asker_hang_up(self->asker,
                                  self->nodes[i].address); /* its name may be right soon */
         } else if (answer->error == WIRE_OK && i < self->manager_count) {
-            has_manager = true;
             is_old |= (self->shape_problem == NULL || status_leads(answer)) &&
                       self->shape.map.cluster != 0 && is_outdated(&self->shape, answer);
         }
     }
     if (self->manager_count == 0)
         return false;
-    if (!has_manager && self->managers.count > self->manager_count)
+    if (misses_managers(self) && self->managers.count > self->manager_count)
         ask_former_addresses(self);
     is_old |=
         self->nodes[0].cluster != 0 && self->nodes[0].cluster != client_cluster_id(self->cluster);

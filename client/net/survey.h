@@ -30,7 +30,8 @@ struct client_survey {
     uint64_t asker_hash;             /* of its addresses */
 };
 
-/* Blocks for at most shape_ms and status_ms, and as long again if nodes have moved. */
+/* Blocks for up to shape_ms, and for status_ms for each lot of nodes and for the former addresses of
+ * silent managers. If nodes have moved, it does all that twice. */
 void client_survey_ask(struct client_survey *self);
 void client_survey_free(struct client_survey *self);
 

@@ -248,7 +248,7 @@ def test_followers_that_answer_reads_give_no_value_of_a_kept_key(place: Place) -
 
 
 def test_lease_that_waits_for_a_kept_key_holds_up_no_other(place: Place) -> None:
-    """They share a session, whose window has fewer places than the other one makes writes."""
+    """They share a session, whose window has fewer places than the other one makes writes. The first waits on."""
     disks = Disks(place.path("disks"))
     with place.cluster(1, 2, 1, disks=disks) as cluster, kept_transfer(cluster, disks):
         python("""
@@ -259,7 +259,7 @@ def test_lease_that_waits_for_a_kept_key_holds_up_no_other(place: Place) -> None
                 async with kv.lease(ttl=1000) as lease:
                     for number in range(100):
                         await lease.put(sys.argv[2], str(number))
-                await asyncio.gather(stuck, return_exceptions=True)
+                assert not stuck.done()
             asyncio.run(main())
             """, cluster.manager_addrs, key_beside_b(cluster))
 

@@ -4,13 +4,14 @@ import contextlib
 import itertools
 import json
 import os
+import pathlib
 import shutil
 import threading
 import unittest.mock
 
 import pytest
 
-from harness import EXIT_FAILED, EXIT_OK, IS_NIGHTLY, in_own_network
+from harness import EXIT_FAILED, EXIT_OK, IS_NIGHTLY, in_own_network, nobody
 from keys_tests import as_client, keys, make_keys
 from lab import cluster as local, links, network
 from lab.checks import end, figure, kill, wait_until
@@ -116,6 +117,21 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
             assert client.get_many(["k", "outside", "own/k"]) == [b"v", None, None]
 
 
+def start_strangers(place, cluster, net, stack):
+    """Another cluster takes the addresses of m.0 and s0.0. Returns the command of its client."""
+    manager, server = map(cluster.topology.address, ("m.0", "s0.0"))
+    kill(cluster, "m.0")
+    kill(cluster, "s0.0")
+    for program, *flags in (["madkv-manager", "--man_listen", manager, "--server_addrs", server, "--server_rf", "1"],
+                            ["madkv-server", "--api_listen", server, "--manager_addrs", manager, "--partition_id=0"]):
+        command = [local.program_path(program), *flags, "--backer_path", place.path(program), "--replica_id", "0",
+                   "--peer_addrs", "none", "--p2p_listen", nobody()]
+        stack.enter_context(running(net.inside("0", command), stderr=None))
+    stranger = [local.program_path("madkv-client"), "--manager_addrs", manager]
+    execute([*stranger, "put", "k", "strange"], timeout=links.LIMIT_S).ended_with(EXIT_OK)
+    return stranger
+
+
 def require_tools_work(place, cluster, run, name):
     """`run` takes a program and its arguments. Each tool has to show the newest write, and the right leader."""
     run("madkv-client", "put", "k", name).ended_with(EXIT_OK)
@@ -125,7 +141,8 @@ def require_tools_work(place, cluster, run, name):
     leaders = [cluster.leader("s0"), run("madkv-client", "where", "k").ended_with(EXIT_OK).split()[1]]
     assert leaders[1] in (leaders[0], cluster.leader("s0"))
     run("madkv-admin", "backup", place.path(name)).ended_with(EXIT_OK)
-    assert json.loads(run("madkv-admin", "check", place.path(name), "--json").ended_with(EXIT_OK))["records"] == 1
+    run("madkv-admin", "check", place.path(name)).ended_with(EXIT_OK)
+    assert any(name.encode() in file.read_bytes() for file in pathlib.Path(place.path(name)).iterdir())
     run("madkv-admin", "dump", place.path(f"{name}.dump")).ended_with(EXIT_OK)
     assert name in read(place.path(f"{name}.dump"))
     run("madkv-admin", "lease").ended_with(EXIT_OK)
@@ -151,15 +168,7 @@ def test_tools_work_beside_each_cut_link_and_beside_strangers(place, protocol):
             net.heal(one)
             cluster.wait_healthy(links.LIMIT_S)
 
-        manager, server = map(cluster.topology.address, ("m.0", "s0.0"))
-        kill(cluster, "m.0")
-        kill(cluster, "s0.0")
-        for program, *flags in (["madkv-manager", "--man_listen", manager, "--server_addrs", server],
-                                ["madkv-server", "--api_listen", server, "--manager_addrs", manager]):
-            command = [local.program_path(program), *flags, "--backer_path", place.path(program)]
-            stack.enter_context(running(net.inside("0", command)))
-        stranger = [local.program_path("madkv-client"), "--manager_addrs", manager]
-        execute([*stranger, "put", "k", "strange"], timeout=links.LIMIT_S).ended_with(EXIT_OK)
+        stranger = start_strangers(place, cluster, net, stack)
         own = f"{figure(cluster, 's0.1', 'replica.cluster'):016x}"
         execute([*stranger, "--cluster", own, "where", "k"]).refused(EXIT_FAILED, f"belongs to cluster {own}")
         stack.enter_context(unittest.mock.patch.dict(os.environ, MADKV_CLUSTER=own))

@@ -10,22 +10,38 @@ const char status_partial_text[] = "answers only in part: it is overloaded, or i
 
 /* --- asking ----------------------------------------------------------------------------------- */
 
-/* Asks until no answer is partial, or STATUS_COMPLETE_MS have passed. A new answer replaces the old
- * one, also if the node is silent now. */
+/* Asks the nodes whose answers are partial once more. A new answer replaces the old one, also if the
+ * node is silent now. Returns false if there was none. */
+static bool ask_partial_again(const struct client_node *nodes, size_t count, int64_t timeout_ms,
+                              struct client_status *answers)
+{
+    struct client_node *late = wire_calloc(count, sizeof *late);
+    struct client_status *again = wire_calloc(count, sizeof *again);
+    size_t late_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (status_is_partial(&answers[i]))
+            late[late_count++] = nodes[i];
+    }
+    client_status_of(late, late_count, timeout_ms, again);
+    for (size_t i = 0, next = 0; i < count; i++) {
+        if (status_is_partial(&answers[i])) {
+            wire_writer_free(&answers[i].figures);
+            answers[i] = again[next++];
+        }
+    }
+    free(late);
+    free(again);
+    return late_count > 0;
+}
+
 static void ask_until_complete(const struct client_node *nodes, size_t count, int64_t timeout_ms,
                                struct client_status *answers)
 {
     client_status_of(nodes, count, timeout_ms, answers);
     struct retry retry = {.pause_ms = AGAIN_MS,
                           .deadline = client_clock() + STATUS_COMPLETE_MS * WIRE_MS};
-    for (bool is_partial = true; is_partial; is_partial = is_partial && retry_wait(&retry)) {
-        is_partial = false;
-        for (size_t i = 0; i < count && client_clock() < retry.deadline; i++) {
-            if (status_is_partial(&answers[i]))
-                client_status_of(&nodes[i], 1, timeout_ms, &answers[i]);
-            is_partial |= status_is_partial(&answers[i]);
-        }
-    }
+    while (ask_partial_again(nodes, count, timeout_ms, answers) && retry_wait(&retry))
+        continue;
 }
 
 /* --- one node --------------------------------------------------------------------------------- */
@@ -73,12 +89,12 @@ void survey_free(struct survey *self)
     free(self->answers);
 }
 
-struct survey survey_managers(const struct admin *admin)
+struct survey survey_managers(const struct admin *admin, uint64_t cluster)
 {
     struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
     for (size_t i = 0; i < admin->managers.count; i++)
-        nodes[i] = (struct client_node){admin->managers.texts[i], client_cluster_id(admin->cluster),
-                                        WIRE_GROUP_MANAGERS, WIRE_NO_REPLICA, 0};
+        nodes[i] = (struct client_node){admin->managers.texts[i], cluster, WIRE_GROUP_MANAGERS,
+                                        WIRE_NO_REPLICA, 0};
     return ask(nodes, 1, (uint8_t)admin->managers.count, STATUS_MS);
 }
 

@@ -33,8 +33,8 @@ struct survey {
     struct client_status *answers; /* by group, then replica */
 };
 
-/* Asks the managers that the command line names. */
-struct survey survey_managers(const struct admin *admin);
+/* Asks the managers that the command line names. cluster: theirs; 0 for any. */
+struct survey survey_managers(const struct admin *admin, uint64_t cluster);
 /* Asks the servers of the first `count` partitions, and once more if a whole partition is
  * silent. */
 struct survey survey_servers(const struct wire_shape *shape, uint32_t count);

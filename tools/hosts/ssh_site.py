@@ -106,10 +106,10 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
     @functools.cached_property
     def _keys_managers(self) -> str:
         directory = self.hosts.keys
-        if not directory or not (owner := credentials.cluster_of(directory)):
+        if not directory or not agent.secrets_in(directory):
             return ""
         known = [addresses(state.places, managers_of(state.places)) for path in (self.hosts.path, directory)
-                 for state in state_file.load_all(os.path.dirname(os.path.abspath(path))) if state.identity == owner]
+                 for state in state_file.load_all(os.path.dirname(os.path.abspath(path)))]
         return credentials.living_managers(directory, [*known, os.environ.get("MADKV_MANAGER_ADDRS", "")])
 
     def note_managers(self, places: Places) -> None:

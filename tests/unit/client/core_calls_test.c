@@ -146,7 +146,7 @@ static void answer_put(struct world *world, struct sent sent, int call)
 TEST_LOOP(test_waiting_writes_hold_up_no_later_one, 0, 2)
 {
     const int waiting = _i == 0 ? 1 : WIRE_SESSION_WINDOW;
-    struct world *world = world_new(0, 1);
+    struct world *world = world_new_with(0, 1, (struct client_core_config){.try_timeout_max = 8 * WIRE_SECOND});
     struct sent sents[WIRE_SESSION_WINDOW];
     for (int i = 0; i <= WIRE_SESSION_WINDOW; i++)
         put_numbered(world, i);
@@ -167,7 +167,9 @@ TEST_LOOP(test_waiting_writes_hold_up_no_later_one, 0, 2)
         world_expect_nothing(world);
         answer_put(world, sents[i], i + 1);
     }
-    sent_in(world, WIRE_CALL_CLOSE, 9);
+    sents[0] = sent_in(world, WIRE_CALL_CLOSE, 9);
+    world_reply(world, &sents[0], WIRE_STATUS_OK);
+    ck_assert_int_eq(client_core_try_timeout(world->core, 0), CLIENT_TRY_TIMEOUT);
     world_free(world);
 }
 

@@ -116,3 +116,28 @@ TEST(test_core_takes_the_word_of_managers_only)
     ck_assert_str_eq(address_of(world, 0), "a:1");
     world_free(world);
 }
+
+/* After a lost connection the address may lead to another cluster, whose managers would obey. */
+TEST(test_tool_sends_each_order_behind_the_shape_of_its_cluster)
+{
+    struct world *world = world_new_with(
+        1, 3, (struct client_core_config){.cluster = WORLD_CLUSTER, .is_tool = true});
+    const struct client_ask order = {.kind = WIRE_CALL_PLAIN, .body = span_text("order")};
+    client_core_ask(world->core, world->now, &order, &world->out);
+    world_carry_out(world);
+    for (unsigned i = 0; i < 4; i++) {
+        const bool is_own = i % 2 == 0;
+        world_until_send(world);
+        struct sent question = world_sent_kind(world, WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+        world_reply_map(world, &question, WORLD_CLUSTER + !is_own, 1, 3);
+        sent_free(&question);
+        if (is_own) {
+            struct sent sent = world_sent_kind(world, WIRE_CALL_PLAIN, WIRE_GROUP_MANAGERS);
+            ck_assert_uint_eq(sent.to.replica, question.to.replica);
+            world_lose(world, sent.to);
+            sent_free(&sent);
+        }
+        world_expect_nothing(world);
+    }
+    world_free(world);
+}

@@ -59,7 +59,7 @@ int main(int argc, char **argv)
     if (madkv_open(&(struct madkv_options){.server_addrs = argv[1]}, &kv, NULL) != MADKV_OK)
         return 2;
     const bool is_lost =
-        (what.is_lock ? loses_lock : loses_lease)(kv, &what, time(NULL) + 2l * TTL_S);
+        (what.is_lock ? loses_lock : loses_lease)(kv, &what, time(NULL) + 2L * TTL_S);
     madkv_close(&kv);
     return !is_lost;
 }

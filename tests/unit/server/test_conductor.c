@@ -448,12 +448,12 @@ TEST(test_transactions_leave_the_mover_its_places)
     ck_assert_int_eq(polls, 1);
 }
 
-/* The waiting TRYs have all numbers of their session's window. */
+/* The waiting TRYs have all numbers of their session's window, and further ones stay with the coordinator. */
 TEST(test_transactions_in_the_lock_queue_hold_up_no_move)
 {
     struct locked locked = {0};
     begin();
-    for (uint64_t i = 0; i < WIRE_SESSION_WINDOW; i++)
+    for (uint64_t i = 0; i < WIRE_SESSION_WINDOW + 8; i++)
         conduct(CALL + i, false);
     live(&locked, 500 * WIRE_MS);
     ck_assert_uint_eq(locked.queue_count, WIRE_SESSION_WINDOW);

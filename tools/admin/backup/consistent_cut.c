@@ -115,7 +115,14 @@ static bool ask_all(struct taking *self, enum wire_call_kind kind, uint64_t id, 
 /* --- who gives -------------------------------------------------------------------------------- */
 
 /* What makes a replica a good giver, the least important first. A leader has other work. */
-enum merit { IS_ABLE = 1, IS_IDLE = 2, FOLLOWS = 4, HAS_NOT_FAILED = 8, IS_CURRENT = 16 };
+enum merit {
+    IS_ABLE = 1,
+    IS_IDLE = 2,
+    FOLLOWS = 4,
+    HAS_NOT_FAILED = 8,
+    IS_NEAR = 16,
+    IS_CURRENT = 32
+};
 
 static bool is_able(const struct client_status *status)
 {
@@ -143,13 +150,14 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
                           IS_IDLE * (status_number(before, "checkpoint.under_way", 1) == 0) +
                           FOLLOWS * !status_leads(before) +
                           HAS_NOT_FAILED * ((self->failed[partition] >> i & 1) == 0) +
+                          IS_NEAR * (status_applied(&answers[i]) >= most) +
                           IS_CURRENT * (status_applied(&answers[i]) > most);
         if (is_able(before) && merit > best) {
             best = merit;
             self->givers[partition] = i;
         }
-        if (is_able(before) && (merit | IS_CURRENT) > possible)
-            possible = merit | IS_CURRENT;
+        if (is_able(before) && (merit | IS_NEAR | IS_CURRENT) > possible)
+            possible = merit | IS_NEAR | IS_CURRENT;
         wire_writer_free(&answers[i].figures);
     }
     return best >= possible;

@@ -20,7 +20,7 @@ struct finding {
 static struct finding look(const struct admin *admin)
 {
     struct finding found = {0};
-    struct survey survey = survey_managers(admin);
+    struct survey survey = survey_managers(admin, 0);
     for (size_t i = 0; i < admin->managers.count; i++) {
         const struct client_status *answer = &survey.answers[i];
         if (answer->refusal != NULL)

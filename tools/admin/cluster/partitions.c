@@ -112,7 +112,7 @@ static void tell_costs(const struct admin *admin, const struct wire_shape *shape
                        const struct survey *survey, uint32_t partitions)
 {
     const char *figure = shape->has_tags ? "kv.parting_calls_tagged" : "kv.parting_calls";
-    struct survey managers = survey_managers(admin);
+    struct survey managers = survey_managers(admin, shape->map.cluster);
     uint64_t old = survey_sum(&managers, 0, "map.old_calls_hour"), parting = 0;
     survey_free(&managers);
     for (uint32_t i = 0; i < wire_map_partition_count(&shape->map); i++)

@@ -122,7 +122,7 @@ static const char *check_address(const struct cluster *cluster, const struct wir
 /* Returns a problem if a manager has no directory: it founds the cluster anew at each start. */
 static const char *check_managers(const struct admin *admin)
 {
-    struct survey survey = survey_managers(admin);
+    struct survey survey = survey_managers(admin, client_cluster_id(admin->cluster));
     const char *problem = NULL;
     for (wire_replica i = 0; i < survey.group_size; i++) {
         const struct client_status *manager = survey_replica(&survey, 0, i);
