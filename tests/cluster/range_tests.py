@@ -242,7 +242,7 @@ with concurrent.futures.ThreadPoolExecutor(20) as threads, madkv.Client(sys.argv
     for _ in sys.stdin:
         for start in starts:
             start.release()
-        print(all(turn.acquire(timeout=90) for turn in turns) and kv.transact(classes.audit),
+        print(kv.transact(classes.audit) if all(turn.acquire(timeout=90) for turn in turns) else "a client starved",
               *(repr(worker.exception()) for worker in workers if worker.done()), flush=True)
     ended.set()
 """
