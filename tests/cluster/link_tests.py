@@ -94,7 +94,8 @@ def test_leader_judges_the_key_of_a_forwarded_call(place):
         end(cluster, "s0.0")
         cluster.restart("s0.0", ["--keys", directory])
         cluster.wait_healthy(links.LIMIT_S)
-        execute(cluster.command("madkv-admin", "transfer", "s0.0"), timeout=links.LIMIT_S).ended_with(EXIT_OK)
+        wait_until("caught up, and leading", lambda: execute(
+            cluster.command("madkv-admin", "transfer", "s0.0")).status == EXIT_OK, links.LIMIT_S)
         net.cut("1", ["0"], network.BOTH)
 
         def put(key, timeout):
