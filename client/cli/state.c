@@ -95,7 +95,7 @@ const char *state_ask(struct state *self, char text[STATE_TEXT_BYTES])
 
 void state_list(struct state *self, void (*say)(void *argument, const char *line), void *argument)
 {
-    self->survey.shape_due = 0; /* somebody wants to know now */
+    self->survey.shape_due = 0; /* the user has asked, so the list must be current */
     client_survey_ask(&self->survey);
     for (size_t i = 0; i < self->survey.count; i++) {
         char line[WIRE_ADDRESS_TEXT_MAX + 80], name[WIRE_NODE_TEXT_MAX];

@@ -80,7 +80,8 @@ static const char *find_by_shape(struct client_cluster *cluster, struct span key
         return silence;
     for (size_t i = 0; i < owners.count; i++)
         owners.nodes[i] = client_node_of(&shape, wire_shape_owner(&shape, key), (wire_replica)i);
-    ask_owners(&owners, wait_ms);
+    if (error == WIRE_OK)
+        ask_owners(&owners, wait_ms);
     if (error != WIRE_OK || (owners.leader == owners.count && owners.answers > 0))
         owners.leader = read_leader(cluster, owners.nodes[0].group, key, wait_ms);
     describe(&owners, place);

@@ -289,7 +289,8 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
                          struct client_out *out)
 {
     assert(ask->kind == WIRE_CALL_READ || ask->kind == WIRE_CALL_PLAIN ||
-           (ask->kind == WIRE_CALL_TOPOLOGY) != ask->of_partition);
+           (ask->of_partition ? ask->kind == WIRE_CALL_WRITE || ask->kind == WIRE_CALL_PAUSE || ask->kind == WIRE_CALL_RESUME
+                              : ask->kind == WIRE_CALL_TOPOLOGY));
     assert(!core->fixed && ask->timeout >= 0);
     if (core->closed || core->call_count >= CLIENT_CALLS_MAX)
         return 0;

@@ -134,13 +134,13 @@ bool client_core_is_wrong_node(const struct client_core *core, struct client_end
                                const struct wire_message *message)
 {
     const struct wire_sender *sender = &message->sender;
+    if (from.group != WIRE_GROUP_MANAGERS && !core->fixed) {
+        const enum client_sender server = home_judge(core, from.group, from.replica, sender);
+        return server == CLIENT_SENDER_STRANGER || server == CLIENT_SENDER_LEFT_OVER;
+    }
     if (!home_is_meant(core, from.group, sender))
         return true;
-    const enum client_sender server = home_judge(core, from.group, from.replica, sender);
-    if (from.group != WIRE_GROUP_MANAGERS)
-        return !core->fixed &&
-               (server == CLIENT_SENDER_STRANGER || server == CLIENT_SENDER_LEFT_OVER);
-    return message->type == WIRE_MESSAGE_STATUS &&
+    return from.group == WIRE_GROUP_MANAGERS && message->type == WIRE_MESSAGE_STATUS &&
            !client_home_admits(&core->home, cluster_of_status(buf_span(message->payload),
                                                               core->home.lineage.ids[0]));
 }

@@ -9,7 +9,7 @@
  *
  * The follower's list of clients may be old, so the leader looks the caller's key up in its own, for
  * the call and again for the answer. A caller that it refuses gets no answer, not even to a ping, and
- * so finds no way around the refusal. Only leaders of version 0.4.0 use the follower's right.
+ * so finds no way around the refusal. The follower's list counts only if either runs commit 996026f.
  *
  * Both append to the id of the client's connection, so that the answer finds its way back. The
  * follower appends a number of its process, since its next process uses the same ids for other
