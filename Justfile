@@ -230,6 +230,12 @@ bench-watchers seconds='2' runs='5' *rest:
     @tools/build rel
     @exec tools/bench/watchers "$@"
 
+# plot useful work against crowds of clients, beside etcd, into the manual (20 minutes; --trial: a short run into .build)
+[group('5 measure'), no-exit-message]
+bench-overload *args:
+    @tools/build rel
+    @exec tools/bench/publish "$@" overload
+
 # measure the servers' own memory under the legal calls that cost most
 [group('5 measure'), no-exit-message]
 bench-memory values='256' scene='all' *rest:

@@ -41,6 +41,7 @@ struct bench_caller {
     bench_done_fn *done;                    /* told of every call that ended; may submit */
     void *argument;                         /* its first argument */
     const char *trouble; /* what keeps it from working that is no fault of the service, or NULL */
+    wire_time due; /* its deadline, as its worker has last seen it */
 };
 
 /* Starts a call; as client_core_submit. */

@@ -50,6 +50,7 @@ static const char more[] =
     "--json: the last line is one object: tput (operations a second), ops, avg_us, min_us,\n"
     "p50_us, p99_us, p999_us, max_us, errors, missing (reads that found nothing), the same under\n"
     "by_op for each kind of operation, retries, unstarted (due by --rate and never begun),\n"
+    "answered (with the first calls and the warm-up),\n"
     "unanswered (begun before a run ended early), seconds, partial, client_cpu_us_per_op.\n"
     "\n"
     "exit status: 0 done, 1 calls failed, or the service does not answer and results are\n"
@@ -66,7 +67,7 @@ static struct arguments {
     const char *seconds;       /* or NULL */
     uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed, transfers;
     bool clients_given, rate_given; /* else a property file may say them */
-    bool load, no_load, json, phases, put, ranges;
+    bool load, no_load, json, phases, put, ranges, burst, reconnect;
 } given = {.clients = 1, .threads = 1, .depth = 1, .seed = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -150,6 +151,8 @@ static const struct wire_flag FLAGS[] = {
      .help = "an UPDATE is a transfer between two of --records accounts: see below",
      .number = &given.transfers,
      .max = WIRE_PARTITION_COUNT_MAX},
+    {.name = "burst", .help = BENCH_BURST_HELP, .on = &given.burst},
+    {.name = "reconnect", .help = BENCH_RECONNECT_HELP, .on = &given.reconnect},
     {.name = "ranges", .help = BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "put", .help = "an UPDATE is a PUT, which returns no old value", .on = &given.put},
     {.name = "load", .help = "load the records first (the default)", .on = &given.load},
@@ -366,6 +369,10 @@ static void fill_plan(struct bench_plan *plan)
     plan->depth = given.depth;
     plan->value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : given.value_bytes;
     plan->ranges = given.ranges;
+    plan->is_burst = given.burst;
+    plan->reconnects = given.reconnect;
+    if (plan->reconnects && (plan->depth > 1 || plan->rate > 0))
+        wire_flags_fail(&PROGRAM, "reconnect", "it and --pipeline or a rate", "only one of them");
     plan->transfers = given.transfers;
     plan->updates_by_put = given.put;
     plan->seed = given.seed;

@@ -1,4 +1,4 @@
-"""Turns the results of tools/bench/publish into the tables of the pages, and into the front page's plot.
+"""Turns the results of tools/bench/publish into the tables of the pages, and into their plots.
 
 A page marks each table with `<!-- measured: NAME -->` and `<!-- end -->`. Each function here that takes results
 returns the text between two such marks.
@@ -138,6 +138,24 @@ def engine(found: Results, caption: str) -> str:
                  f"(extrapolated from {rounded(size / 1e6)} MB).")
 
 
+def overload(loads: Results, caption: str) -> str:
+    def kept(points: Results) -> str:
+        rates = [run["tput"] for run in points.values()]
+        return "not measured" if not rates else f"{rates[-1] / max(rates):.2f}" if rates[-1] else "fails calls"
+
+    def row(name: str, stores: Results) -> list[str]:
+        first, *_, last = stores["madkv"].values()
+        runs = last["runs"]
+        return [name, f"{last['clients']:,}", kept(stores["madkv"]), kept(stores.get("etcd", {})),
+                f"{last['bytes_per_op'] / first['bytes_per_op']:.2f}", rounded(max(run["other_s"] for run in runs)),
+                rounded(max(run["own_bytes"] for run in runs) / 1e6), f"{max(run['recovery_s'] for run in runs):.1f}"]
+    harms = [run["is_harmed"] for stores in loads.values() for cell in stores["madkv"].values() for run in cell["runs"]]
+    return table(["load", "clients", "work, to the best point", "the same of etcd", "bytes a call, to the first point",
+                  "another client's longest write, s", "a server's own memory, MB", "normal again after, s"],
+                 (row(*load) for load in loads.items()),
+                 f"{caption}\nIn {sum(harms)} of {len(harms)} runs the other client lost its lock, or a leader changed.")
+
+
 FAULTS = {"kill": "killed", "cut": "cut off", "pause200": "pauses for 200 ms of 250",
           "pause50": "for 50 ms of 250", "flush50": "flushes 50 ms longer", "link50": "is 50 ms further away"}
 
@@ -176,14 +194,52 @@ def panel(stores: Results, workload: str, clients: int) -> Iterable[str]:
         yield f'<text x="{left + width + 5:.0f}" y="{bar_top + 11}">{rounded(rate)}</text>'
 
 
-def plot(stores: Results) -> str:
-    """SVG on a white ground, so that it also shows on a dark page."""
-    width, height = LABELS_WIDTH + PANEL_WIDTH * len(WORKLOADS), PANEL_HEIGHT * len(CLIENTS) + FOOT_HEIGHT
+def svg(width: int, height: int, parts: Iterable[str]) -> str:
+    """It has a white ground, so that it also shows on a dark page."""
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" '
         'font-family="sans-serif" font-size="12" fill="#1f2328">',
-        f'<rect width="{width}" height="{height}" rx="6" fill="#fff"/>',
+        f'<rect width="{width}" height="{height}" rx="6" fill="#fff"/>', *parts, "</svg>\n"])
+
+
+def plot(stores: Results) -> str:
+    width, height = LABELS_WIDTH + PANEL_WIDTH * len(WORKLOADS), PANEL_HEIGHT * len(CLIENTS) + FOOT_HEIGHT
+    return svg(width, height, [
         *(part for clients in CLIENTS for workload in WORKLOADS for part in panel(stores, workload, clients)),
         f'<text x="{LABELS_WIDTH}" y="{height - 10}" fill="#57606a">Operations a second; each panel has its own scale. '
-        'Pale bars: weaker guarantees.</text>',
-        "</svg>\n"])
+        'Pale bars: weaker guarantees.</text>'])
+
+
+# --- the plot of overload: a panel of curves for each load.
+
+CURVES_WIDTH, CURVES_HEIGHT, CURVES_A_ROW = 280, 180, 3
+POINT_GAP, CURVE_HEIGHT, CURVES_MARGIN = 80, 110, 30
+
+
+def curves(index: int, name: str, stores: Results) -> Iterable[str]:
+    """A vertical stroke goes from the slowest run of a point to the fastest."""
+    left = CURVES_MARGIN + CURVES_WIDTH * (index % CURVES_A_ROW)
+    bottom = CURVES_HEIGHT * (index // CURVES_A_ROW + 1) - 20
+    scale = CURVE_HEIGHT / max(run["tput"] for points in stores.values() for cell in points.values() for run in cell["runs"])
+    yield f'<text x="{left}" y="{bottom - CURVE_HEIGHT - 24}" font-weight="bold">{name}</text>'
+    yield f'<path d="M{left} {bottom}h{POINT_GAP * (len(stores["madkv"]) - 1)}" stroke="{UNEQUAL}"/>'
+    for store, points in stores.items():
+        colour, line = OURS if store == "madkv" else THEIRS, ""
+        for place, cell in enumerate(points.values()):
+            across, height = left + POINT_GAP * place, bottom - scale * cell["tput"]
+            ends = [bottom - scale * run["tput"] for run in cell["runs"]]
+            line += f"{across},{height:.0f} "
+            yield f'<path d="M{across} {min(ends):.0f}V{max(ends):.0f}" stroke="{colour}"/>'
+            yield (f'<text x="{across + 4}" y="{height - 5:.0f}" fill="{colour}">'
+                   f'{rounded(cell["tput"]) if cell["tput"] else "fails calls"}</text>')
+            if store == "madkv":
+                yield f'<text x="{across}" y="{bottom + 14}" text-anchor="middle">{cell["clients"]:,}</text>'
+        yield f'<polyline points="{line.strip()}" fill="none" stroke="{colour}" stroke-width="2"/>'
+
+
+def overload_plot(loads: Results) -> str:
+    height = CURVES_HEIGHT * math.ceil(len(loads) / CURVES_A_ROW) + FOOT_HEIGHT
+    return svg(CURVES_WIDTH * CURVES_A_ROW, height, [
+        *(part for index, load in enumerate(loads.items()) for part in curves(index, *load)),
+        f'<text x="{CURVES_MARGIN}" y="{height - 10}" fill="#57606a">Operations a second, by clients. Blue: MadKV. '
+        'Grey: etcd. Each panel has its own scale, from 0. Strokes span all runs.</text>'])

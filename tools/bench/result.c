@@ -28,6 +28,7 @@ void bench_result_merge(struct bench_result *self, const struct bench_result *ot
     tally_merge(&self->first, &other->first);
     tally_merge(&self->second, &other->second);
     self->elapsed = other->elapsed > self->elapsed ? other->elapsed : self->elapsed;
+    self->answered += other->answered;
     self->retries += other->retries;
     self->unstarted += other->unstarted;
     self->unanswered += other->unanswered;
@@ -185,6 +186,7 @@ void bench_result_print_json(const struct bench_result *self, const struct bench
             about->clients, about->records, about->value_bytes,
             (double)self->elapsed / WIRE_SECOND);
     print_json_tally(self, &total, out);
+    fprintf(out, ",\"answered\":%" PRIu64, self->answered);
     fprintf(out,
             ",\"retries\":%" PRIu64 ",\"unstarted\":%" PRIu64 ",\"unanswered\":%" PRIu64
             ",\"client_cpu_us_per_op\":%.1f,\"partial\":%s,\"by_op\":{",

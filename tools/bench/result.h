@@ -20,6 +20,7 @@ struct bench_result {
     struct bench_tally kinds[YCSB_KIND_COUNT]; /* by enum ycsb_kind */
     struct bench_tally first, second;          /* the reads and the writes of READ_MODIFY_WRITEs */
     wire_time elapsed;   /* from the first counted operation's start to the last one's end */
+    uint64_t answered;   /* operations, counted or not */
     uint64_t retries;    /* messages sent again meanwhile */
     uint64_t unstarted;  /* of a given rate: operations that were due and never began */
     uint64_t unanswered; /* counted operations still under way when a run was ended early */

@@ -57,7 +57,7 @@ static void crew_begin(struct crew *self, const struct bench_plan *plan)
     sem_init(&self->shared.ended, 0, 0);
     self->workers = wire_calloc(plan->threads, sizeof(struct bench_worker *));
     self->threads = wire_calloc(plan->threads, sizeof *self->threads);
-    if (plan->load)
+    if (plan->load || plan->is_burst)
         atomic_store(&self->shared.begin, client_clock());
 }
 

@@ -26,6 +26,8 @@ enum bench_end {
 enum bench_end bench_run(const struct bench_plan *plan, const char *progress,
                          struct bench_result *result, char *why);
 
+#define BENCH_BURST_HELP "count from the start, while the clients connect"
+#define BENCH_RECONNECT_HELP "each operation has a new client"
 #define BENCH_SECONDS_MIN 0.001 /* of a run */
 
 /* Makes the run that is under way, or the next one, end. For signal handlers. */

@@ -35,6 +35,8 @@ struct bench_plan {
     uint64_t value_bytes; /* of each value written, 1 .. WIRE_VALUE_BYTES_MAX */
     uint64_t transfers;   /* an UPDATE is a transfer between two of so many partitions; 0: it is a SWAP */
     bool ranges;          /* all operations are those of ranges.h */
+    bool is_burst;        /* the first calls of each client count, too */
+    bool reconnects;      /* each operation has a new client; only with depth 1 and without a rate */
     bool updates_by_put;  /* an UPDATE is a PUT, which returns no old value */
     uint64_t seed;        /* of all choices; thread i takes seed + i */
     wire_time warmup;     /* before counting begins */

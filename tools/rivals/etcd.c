@@ -236,6 +236,12 @@ static void say_call(struct etcd *self, const struct client_call *call)
         say_transfer(self);
         return;
     }
+    if (call->op == WIRE_KV_SCAN) {
+        uint8_t end[WIRE_KEY_BYTES_MAX + 1] = {0}; /* etcd leaves the end out */
+        say_field(&self->ask, 1, call->key);
+        say_field(&self->ask, 2, span_of(memcpy(end, call->value.data, call->value.size), call->value.size + 1));
+        return;
+    }
     if (!wire_kv_is_check(call->op)) {
         say_field(&self->ask, 1, call->key);
         if (call->op != WIRE_KV_GET)

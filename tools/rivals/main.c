@@ -20,7 +20,7 @@ static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nat
 static struct arguments {
     const char *protocol, *host, *workload, *seconds;
     uint64_t port, clients, records;
-    bool load, ranges, transfers;
+    bool load, ranges, transfers, burst, reconnect;
 } given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -39,7 +39,7 @@ static const struct wire_flag FLAGS[] = {
      .required = true},
     {.name = "workload",
      .argument = "a..f|w|FILE",
-     .help = "what to ask for; no scans",
+     .help = "what to ask for; scans only of etcd",
      .text = &given.workload},
     {.name = "clients",
      .argument = "N",
@@ -53,6 +53,8 @@ static const struct wire_flag FLAGS[] = {
      .number = &given.records,
      .max = UINT32_MAX},
     {.name = "seconds", .argument = "S", .help = "end after so long", .text = &given.seconds},
+    {.name = "burst", .help = BENCH_BURST_HELP, .on = &given.burst},
+    {.name = "reconnect", .help = BENCH_RECONNECT_HELP, .on = &given.reconnect},
     {.name = "ranges", .help = "etcd: " BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "transfers", .help = "etcd: an UPDATE moves 1 between two of --records accounts", .on = &given.transfers},
     {.name = "load", .help = "only write the records, which are not there yet", .on = &given.load},
@@ -94,7 +96,7 @@ static void parse_workload(struct ycsb_workload *workload)
     struct ycsb_problem problem;
     if (ycsb_workload_find(given.workload, workload, &problem) != WIRE_OK)
         wire_flags_fail(&PROGRAM, "workload", given.workload, "%s", problem.text);
-    if (workload->shares[YCSB_SCAN] > 0)
+    if (workload->shares[YCSB_SCAN] > 0 && strcmp(given.protocol, "etcd") != 0)
         wire_flags_fail(&PROGRAM, "workload", given.workload, "one without scans");
     if (given.records > 0)
         workload->record_count = given.records;
@@ -122,6 +124,8 @@ int main(int argc, char **argv)
                               .value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : ycsb_workload_record_bytes(&workload),
                               .ranges = given.ranges,
                               .transfers = given.transfers,
+                              .is_burst = given.burst,
+                              .reconnects = given.reconnect,
                               .load = given.load,
                               .ops = given.load ? workload.record_count : 0,
                               .duration = given.load ? 0 : duration};

@@ -40,7 +40,7 @@ static uint64_t rival_submit(struct bench_caller *caller, wire_time now,
                              const struct client_call *call)
 {
     struct rival *self = rival_of(caller);
-    assert(!self->under_way && call->op != WIRE_KV_SCAN);
+    assert(!self->under_way);
     self->under_way = true;
     self->op = call->op;
     self->nudge_at = now + PATIENCE;
