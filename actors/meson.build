@@ -1,6 +1,7 @@
 actors_lib = static_library('actors', files(
   'flags_file.c', 'node.c', 'node_keys.c', 'placard.c', 'ports.c', 'probes.c', 'topology_file.c',
-  'net/dealer.c', 'net/door.c', 'net/door_client.c', 'net/door_keys.c', 'net/frames.c', 'net/gauge.c', 'net/key_list.c',
+  'net/dealer.c', 'net/door.c', 'net/door_client.c', 'net/door_channel.c', 'net/door_keys.c', 'net/door_memory.c',
+  'net/unsent.c', 'net/frames.c', 'net/gauge.c', 'net/key_list.c',
   'net/line.c', 'net/link.c', 'net/places.c', 'net/socket.c', 'net/warden.c',
   'os/bell.c', 'os/clock.c', 'os/crash.c', 'os/disk.c', 'os/notify.c', 'os/process.c', 'os/random.c', 'os/selector.c',
   'os/small_file.c', 'os/thread.c',

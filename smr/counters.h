@@ -92,7 +92,7 @@
     X(learn_asks)         /* requests to a peer for slots */                                       \
     X(learned_slots)      /* slots stored from its answers */                                      \
     X(taught_slots)       /* slots sent to peers that asked */                                     \
-    X(refused_backlog)    /* messages with slots, dropped while the applier was far behind */       \
+    X(refused_backlog)    /* messages with slots, put off while the applier was far behind */       \
     X(refed_slots)        /* slots fed to the applier a second time */                             \
     X(damaged_slots)      /* records found damaged */                                              \
     X(births_recorded)    /* disks of peers written down */                                        \
@@ -165,7 +165,10 @@
     X(requests_waited)    /* of them, those that waited for the next leader */                     \
     X(writes_slowed)      /* of them, writes that waited because checkpoints lag */                \
     X(requests_forwarded) /* passed on to the leader for a client that cannot reach it */          \
-    X(requests_joined)    /* of them, writes that were sent again while the first was under way */ \
+    X(requests_joined)    /* of them, calls that were sent again while the first was under way */  \
+    X(requests_queued)    /* of them, those that waited for their turn */                          \
+    X(requests_dropped)   /* of those, the ones that never began */                                \
+    X(inquiries)          /* clients' questions about calls without an answer */                   \
     X(requests_refused)   /* not leader, busy, malformed */                                        \
     X(orders)             /* orders of operators handed on */                                      \
     X(orders_refused)     /* not allowed, not leader, busy, malformed */                           \

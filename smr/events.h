@@ -30,7 +30,7 @@
     X(FULL, "alarm", "stepped down: its own disk is full; ballot %b")                             \
     X(SUSPECTS, "suspicion", "hears nothing from the leader of ballot %b")                         \
     X(CAMPAIGNS, "suspicion", "campaigns with ballot %b")                                          \
-    X(BUSY, "refusal", "refuses calls: %n are open")                                               \
+    X(BUSY, "refusal", "is overloaded: %n calls wait")                                             \
     X(BEHIND, "catchup", "is %n slots behind and fetches them")                                    \
     X(CAUGHT_UP, "catchup", "has caught up at slot %n")                                            \
     X(DAMAGED, "alarm", "the record of slot %n is damaged")                                        \

@@ -145,7 +145,7 @@ static bool send_message(void *dealer, const struct wire_client *to,
     struct dealer *self = dealer;
     (void)to;
     if (!dealer_is_connected(self) ||
-        wire_stream_unsent(&self->connection.stream) >= DEALER_UNSENT_BYTES_MAX)
+        wire_stream_unsent(&self->connection.stream) >= WIRE_UNSENT_BYTES_MAX)
         return false;
     wire_connection_send(&self->connection, message, room);
     return true;

@@ -15,9 +15,6 @@
 #include "wire/auth/keys.h"
 #include "wire/net/stream.h"
 
-/* With so many unsent bytes it refuses messages. The roles keep well below it. */
-#define DEALER_UNSENT_BYTES_MAX (4 * (size_t)WIRE_CREDIT_BYTES)
-
 struct dealer;
 
 extern const struct channel_ops dealer_channel;

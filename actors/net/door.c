@@ -10,6 +10,7 @@
 #include "actors/os/clock.h"
 #include "actors/net/door_client.h"
 #include "actors/net/door_keys.h"
+#include "actors/net/door_memory.h"
 #include "actors/net/socket.h"
 #include "wire/base/figures.h"
 #include "wire/base/hash.h"
@@ -18,14 +19,12 @@
 enum {
     FLUSH_BYTES = 64 * 1024, /* queued for one client: written before the round ends */
     EVENTS_MAX = 256,        /* taken from the system in a round */
-    TURN_MESSAGES = 16,      /* taken from one client before the next one has its turn */
-    HANDSHAKES_MAX = 2,      /* steps of handshakes with keys in a round */
-    UNACKED_MS = 10000,      /* sent and not acknowledged by the kernel there: the client is gone */
-    IDLE_S = 5,              /* keepalive: idle time, and time between the PROBES */
+    EVENTS_BEHIND = 32, /* ... while turns are left: it reports those clients again and again */
+    TURN_MESSAGES = 16, /* taken from one client before the next one has its turn */
+    HANDSHAKES_MAX = 2, /* steps of handshakes with keys in a round */
+    UNACKED_MS = 10000, /* sent and not acknowledged by the kernel there: the client is gone */
+    IDLE_S = 5,         /* keepalive: idle time, and time between the PROBES */
     PROBES = 2,
-    READS_SHARE = 4,           /* answers to reads may fill a quarter of the clients' memory, ... */
-    SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size, ... */
-    BEHIND_BYTES = 256 * 1024, /* ... and for clients that have no more than this unread */
     ID_BYTES =
         WIRE_CONNECTION_ID_BYTES, /* of a client: its place and the number of its connection */
 };
@@ -41,6 +40,9 @@ struct door {
     struct door_limits limits;
     struct door_keys keys;
     struct door_gate gate;
+    struct door_memory memory;
+    struct smr_role role; /* ops NULL: none is told of connections */
+    bool is_congested;    /* as it was told */
     bool is_for_peers;
 
     struct door_client **clients;                       /* by place; NULL: free */
@@ -128,7 +130,13 @@ static void close_client(struct door *self, struct door_client *client)
         return;
     client->next_closed = self->closed;
     self->closed = client;
+    if (self->role.ops != NULL && client->zmtp.stage == ZMTP_OPEN) {
+        const struct wire_client id = id_of(client);
+        self->role.ops->hang_up(self->role.self, &id);
+    }
     wire_port_remove(&self->port, &client->tcp);
+    door_memory_release(&self->memory, client);
+    door_memory_charge(&self->memory, client);
     zmtp_keys_end(&client->zmtp);
     for (unsigned i = 0; i < self->guest_count; i++)
         if (self->guests[i] == client)
@@ -137,13 +145,6 @@ static void close_client(struct door *self, struct door_client *client)
     self->listen_at = 0; /* a descriptor is free, so the port may listen again */
     if (client->place < self->free_hint)
         self->free_hint = client->place;
-}
-
-/* Updates the memory that is charged to the client. Call it after each change of its buffers. */
-static void charge(struct door *self, struct door_client *client)
-{
-    size_t bytes = door_client_unread(client) + door_client_untaken(client);
-    wire_port_charge(&self->port, &client->tcp, bytes);
 }
 
 /* Bytes of answers that wait for all clients together. */
@@ -212,7 +213,7 @@ static struct door_client *add_client(struct door *self, int file, wire_time now
     client->place = take_place(self);
     self->clients[client->place] = client;
     door_keys_greet(&self->keys, client);
-    charge(self, client);
+    door_memory_charge(&self->memory, client);
     mark_dirty(self, client);
     sweep_soon(self, now);
     return client;
@@ -289,11 +290,11 @@ static void accept_clients(struct door *self, wire_time now)
 
 /* --- in --------------------------------------------------------------------------------------- */
 
-/* Closes the largest client while all clients together take too much memory. */
+/* Closes clients while all together take too much memory. */
 static void make_room(struct door *self)
 {
     struct door_client *most;
-    while ((most = wire_port_find_surplus(&self->port, self->limits.kept_bytes)) != NULL) {
+    while ((most = door_memory_find_surplus(&self->memory)) != NULL) {
         self->closed_unread++;
         close_client(self, most);
     }
@@ -304,7 +305,7 @@ static void make_room(struct door *self)
 static void forget_answers(struct door *self, struct door_client *client)
 {
     wire_stream_forget(&client->tcp.stream);
-    charge(self, client);
+    door_memory_charge(&self->memory, client);
     client->is_deaf = true;
     wire_stream_await(&client->tcp.stream, EPOLLIN);
     if (client->is_paused)
@@ -327,8 +328,13 @@ static void take_event(struct door *self, const struct epoll_event *event, wire_
     if ((event->events & ~(uint32_t)EPOLLOUT) == 0 || client->has_turn)
         return; /* more input is read only after its turn */
     client->heard_at = now;
-    bool alive = door_client_fill(client);
-    charge(self, client);
+    size_t allowed = door_memory_allow(&self->memory, client);
+    if (allowed == 0) {
+        mark_dirty(self, client); /* the flush stops listening to it */
+        return;
+    }
+    bool alive = door_client_fill(client, allowed);
+    door_memory_charge(&self->memory, client);
     if (alive)
         give_turn(self, client);
     else
@@ -373,7 +379,8 @@ static void sweep(struct door *self, wire_time now)
         if (has_taken_too_long(self, client, now)) {
             self->closed_slow++;
             close_client(self, client);
-        } else if (client->zmtp.stage != ZMTP_OPEN || door_client_unread(client) > 0) {
+        } else if (client->zmtp.stage != ZMTP_OPEN || client->tcp.bytes > 0) {
+            door_memory_judge(&self->memory, client, now);
             sweep_soon(self, now);
         }
     }
@@ -399,7 +406,8 @@ static void look(struct door *self)
         sweep(self, now);
     if (now >= self->listen_at)
         wire_port_listen(&self->port, true);
-    int count = epoll_wait(self->port.set, events, EVENTS_MAX, 0);
+    int count =
+        epoll_wait(self->port.set, events, self->turn == NULL ? EVENTS_MAX : EVENTS_BEHIND, 0);
     for (int i = 0; i < count; i++)
         take_event(self, &events[i], now);
 }
@@ -431,7 +439,7 @@ static enum zmtp_event next_of(struct door_client *client, struct wire_message *
 {
     enum zmtp_event event = door_client_next(client, message);
     while (event == ZMTP_NOTHING && client->may_have_more) {
-        if (!door_client_fill(client)) {
+        if (!door_client_fill(client, SIZE_MAX)) {
             client->ends = true;
             break;
         }
@@ -453,9 +461,13 @@ static enum zmtp_event read_client(struct door *self, struct door_client *client
     enum zmtp_event event = next_of(client, message);
     if (door_client_unread(client) > unread) /* the answer to a PING, or a handshake's */
         mark_dirty(self, client);
+    if (event != ZMTP_NOTHING)
+        door_memory_release(&self->memory, client);
+    else if (door_client_untaken(client) > 0)
+        sweep_soon(self, client->heard_at);
     if (client->zmtp.refusal != ZMTP_NOT_REFUSED)
         refuse(self, client);
-    charge(self, client);
+    door_memory_charge(&self->memory, client);
     if (event == ZMTP_BAD || (event == ZMTP_NOTHING && client->ends))
         close_client(self, client);
     else
@@ -507,25 +519,15 @@ static void flush_client(struct door *self, struct door_client *client, wire_tim
         forget_answers(self, client);
         return;
     }
-    charge(self, client);
+    door_memory_charge(&self->memory, client);
     size_t left = door_client_unread(client);
     if (left > 0)
         sweep_soon(self, now);
     /* A client that does not read its answers is not listened to. */
-    bool listens = left <= self->limits.unread_client_bytes;
+    bool listens = left <= self->limits.unread_client_bytes && !client->charge.waits;
     wire_stream_await(&client->tcp.stream, (left > 0 ? EPOLLOUT : 0u) | (listens ? EPOLLIN : 0u));
     if (listens && client->is_paused)
         give_turn(self, client);
-}
-
-/* A client may ask for gigabytes with a few calls, before any answer shows their size. A read has
- * no effect, so its client can ask again. That keeps the rest of the memory for answers to writes. */
-static bool has_no_room_for(const struct door *self, const struct door_client *client,
-                            const struct wire_message *message)
-{
-    return self->port.bytes > self->limits.kept_bytes / READS_SHARE &&
-           message->type == WIRE_MESSAGE_REPLY && message->payload->size > SMALL_ANSWER_BYTES &&
-           door_client_unread(client) > BEHIND_BYTES;
 }
 
 static void send_busy(struct door_client *client, const struct wire_message *answer,
@@ -545,11 +547,12 @@ bool door_send(struct door *self, const struct wire_client *to, const struct wir
     struct door_client *client = find(self, to);
     if (client == NULL || client->is_deaf)
         return false;
-    if (to->is_read && has_no_room_for(self, client, message))
+    if (to->is_read && message->type == WIRE_MESSAGE_REPLY &&
+        !door_memory_takes_answer(&self->memory, client, message->payload->size))
         send_busy(client, message, room);
     else
         zmtp_send(&client->zmtp, message, room, &client->tcp.stream.out);
-    charge(self, client);
+    door_memory_charge(&self->memory, client);
     mark_dirty(self, client);
     make_room(self);
     /* Write early, so that the client reads these answers while the next ones are made. */
@@ -599,7 +602,11 @@ void door_flush(struct door *self)
     flush_dirty(self);
     for (int i = 0; i < HANDSHAKES_MAX && self->shake != NULL; i++)
         shake_hands(self, next_shake(self));
+    for (struct door_client *next; (next = door_memory_resume(&self->memory)) != NULL;)
+        mark_dirty(self, next);
     flush_dirty(self);
+    if (self->role.ops != NULL && self->is_congested != door_memory_is_congested(&self->memory))
+        self->role.ops->congestion(self->role.self, self->is_congested = !self->is_congested);
     self->looked = false;
     free_closed(self);
 }
@@ -648,6 +655,7 @@ struct door *door_open(const char *flag, const char *address, char *problem)
                                         .unread_time = WIRE_UNREAD_TIME,
                                         .unread_client_bytes = (size_t)WIRE_UNREAD_CLIENT_BYTES,
                                         .kept_bytes = (uint64_t)WIRE_KEPT_BYTES_MAX};
+    door_memory_init(&self->memory, &self->port, self->limits.kept_bytes);
     return self;
 }
 
@@ -666,6 +674,12 @@ struct door *door_open_for_peers(const char *flag, const char *address,
 void door_set_limits(struct door *self, const struct door_limits *limits)
 {
     self->limits = *limits;
+    self->memory.limit = limits->kept_bytes;
+}
+
+void door_set_role(struct door *self, struct smr_role role)
+{
+    self->role = role;
 }
 
 void door_set_keys(struct door *self, const struct wire_keys *keys, struct key_list *key_list)
@@ -749,46 +763,3 @@ void door_figures(const struct door *self, struct wire_writer *out)
     wire_figure_number(out, "clients.closed_for_other_protocols", self->closed_bad);
     door_keys_figures(&self->keys, self->clients, self->place_count, out);
 }
-
-/* --- as a channel ------------------------------------------------------------------------------ */
-
-static int channel_descriptor(const void *self)
-{
-    return door_descriptor(self);
-}
-
-static wire_time channel_deadline(const void *self)
-{
-    return door_deadline(self);
-}
-
-static enum frames_outcome channel_receive(void *self, struct wire_message *message)
-{
-    return door_receive(self, message);
-}
-
-static bool channel_send(void *self, const struct wire_client *to,
-                         const struct wire_message *message, struct wire_writer *room)
-{
-    return door_send(self, to, message, room);
-}
-
-static void channel_flush(void *self)
-{
-    door_flush(self);
-}
-
-static void channel_close(void *self)
-{
-    struct door *door = self;
-    door_close(&door);
-}
-
-const struct channel_ops door_channel = {
-    .descriptor = channel_descriptor,
-    .deadline = channel_deadline,
-    .receive = channel_receive,
-    .send = channel_send,
-    .flush = channel_flush,
-    .close = channel_close,
-};

@@ -16,8 +16,8 @@
  *   - It has not finished its greeting in time: closed.
  *   - It does not read its answers: what it sends is not read any more, and when nothing moved for
  *     long, it is closed.
- *   - Unread answers and unfinished messages of all clients take too much memory: the largest
- *     client is closed.
+ *   - Unread answers and unfinished messages of all clients take much memory: the door pushes back
+ *     (door_memory.h).
  *   - Its connection leaves few descriptors for replicas and monitors: it is a guest. There are few
  *     guests; the one that is quiet for longest gives way to the next one, and a line says so.
  *   - Rubbish: counted, closed, said at a limited rate. A message whose frames make no sense is
@@ -38,6 +38,7 @@
 
 #include "actors/net/channel.h"
 #include "actors/net/key_list.h"
+#include "smr/role.h"
 #include "wire/net/names.h"
 
 #define DOOR_ADDRESS_BYTES 128
@@ -73,10 +74,12 @@ struct door *door_open_for_peers(const char *flag, const char *address,
 /* Waits up to half a second for unsent answers. *door becomes NULL; NULL is ignored. */
 void door_close(struct door **door);
 
-/* Call the three setters before any client connects. */
+/* Call the setters before any client connects. */
 void door_set_limits(struct door *self, const struct door_limits *limits);
 /* `keys` and `key_list` must outlive the door. If `keys` is NULL, connections stay plain. */
 void door_set_keys(struct door *self, const struct wire_keys *keys, struct key_list *key_list);
+/* The door calls its hang_up and congestion. It must outlive the door. */
+void door_set_role(struct door *self, struct smr_role role);
 /* The door takes ownership of the gate. */
 void door_set_gate(struct door *self, struct door_gate gate);
 

@@ -8,13 +8,16 @@ enum {
     ROOM_SLACK = READ_MAX + 1024 /* beyond the largest message */
 };
 
-bool door_client_fill(struct door_client *self)
+bool door_client_fill(struct door_client *self, size_t bytes_max)
 {
     struct wire_stream *stream = &self->tcp.stream;
     size_t before = door_client_untaken(self);
-    enum wire_intake intake = self->is_named
-                                  ? wire_stream_receive(stream, PEER_ROOM, PEER_ROOM / 2, PEER_ROOM)
-                                  : wire_stream_receive(stream, ROOM_MIN, ROOM_MIN / 2, READ_MAX);
+    bool was_full = self->filled_room && stream->in.capacity < WIRE_PORT_KEPT_BYTES;
+    enum wire_intake intake =
+        self->is_named ? wire_stream_receive(stream, PEER_ROOM, PEER_ROOM / 2, PEER_ROOM)
+                       : wire_stream_receive(stream, ROOM_MIN, was_full ? SIZE_MAX : ROOM_MIN / 2,
+                                             bytes_max < READ_MAX ? bytes_max : READ_MAX);
+    self->filled_room = stream->in.size == stream->in.capacity;
     self->ends |= intake == WIRE_INTAKE_ENDED;
     self->may_have_more = self->is_named && door_client_untaken(self) - before >= PEER_ROOM / 2;
     return intake != WIRE_INTAKE_BROKEN && stream->in.size < 2 * WIRE_FRAME_BYTES_MAX + ROOM_SLACK;

@@ -6,6 +6,16 @@
 #include "wire/net/port.h"
 #include "wire/net/zmtp_keys.h"
 
+/* Only door_memory.c writes it. */
+struct door_charge {
+    size_t unread, untaken; /* its part of the sums in struct door_memory */
+    size_t judged;          /* bytes of its unfinished message at the last check; 0: it had none */
+    bool has_stalled;       /* as of that check */
+    bool has_permit;        /* to go on with a large message */
+    bool waits;             /* for one ... */
+    TAILQ_ENTRY(door_client) link; /* ... in this queue */
+};
+
 struct door_client {
     struct wire_port_client tcp;    /* its connection */
     uint32_t place;                 /* among the door's clients */
@@ -17,8 +27,10 @@ struct door_client {
     uint64_t salt;                  /* as in struct wire_client */
     wire_time came_at;              /* the timeout for its greeting counts from here */
     wire_time heard_at;             /* when it came or sent something last */
+    struct door_charge charge;      /* its memory */
     bool ends;                      /* it will send no more; what it sent is still taken */
     bool may_have_more;             /* it is a peer, and the last read of its input was large */
+    bool filled_room;               /* the last read did, so the next one gets more */
     bool is_deaf;                   /* it takes no more answers; its input is still read */
     bool is_paused;                 /* its input waits until it has read more */
 
@@ -45,9 +57,9 @@ static inline size_t door_client_untaken(const struct door_client *self)
     return wire_stream_untaken(&self->tcp.stream);
 }
 
-/* Reads up to about 64 KB from the connection, more from a peer. Returns false if the connection is
- * broken. */
-bool door_client_fill(struct door_client *self);
+/* Reads up to about 64 KB from the connection, and at most `bytes_max`; more from a peer. Returns
+ * false if the connection is broken. */
+bool door_client_fill(struct door_client *self, size_t bytes_max);
 /* Parses the next message from those bytes; see zmtp_read. */
 enum zmtp_event door_client_next(struct door_client *self, struct wire_message *message);
 /* Call it before closing on purpose, so that the client can still read what it was sent. */

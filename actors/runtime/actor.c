@@ -54,8 +54,10 @@ void actor_destroy(struct actor **actor)
             self->sockets[i].channel->close(self->sockets[i].handle);
     }
     for (int to = 0; to < WIRE_ROLE_COUNT; to++)
-        for (wire_replica r = 0; r < WIRE_REPLICA_COUNT_MAX; r++)
+        for (wire_replica r = 0; r < WIRE_REPLICA_COUNT_MAX; r++) {
             link_free(&self->routes[to][r].link);
+            unsent_free(&self->routes[to][r].unsent);
+        }
     if (self->outlet.ops != NULL)
         self->outlet.ops->destroy(self->outlet.self);
     self->role.ops->destroy(self->role.self);

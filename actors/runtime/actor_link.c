@@ -155,6 +155,8 @@ void actor_add_door(struct actor *self, struct door *door)
 {
     assert(self->door == NULL);
     self->door = door;
+    if (self->role.ops->hang_up != NULL)
+        door_set_role(door, self->role);
     actor_add_channel(self, door, &door_channel, ACTOR_LINK_CLIENTS, WIRE_ROLE_CLIENT, 0);
 }
 
@@ -223,6 +225,16 @@ static void send_outside(struct actor *self, struct actor_route *route,
     crash_at(CRASH_SEND_AFTER);
 }
 
+static void send_counted(struct actor *self, struct actor_route *route, struct wire_message message)
+{
+    message.payload = unsent_wrap(&route->unsent, message.payload);
+    if (message.payload != NULL)
+        send_outside(self, route, &message);
+    else
+        route->refused++;
+    wire_message_clear(&message);
+}
+
 static void send_to_group(struct actor *self, struct actor_route *route, wire_replica to,
                           const struct wire_message *message)
 {
@@ -247,6 +259,8 @@ void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
         send_to_group(self, route, to_replica, message);
     else if (route->is_sibling)
         pack(self, route, 0, message);
+    else if (payload_size(message) > UNSENT_SMALL_BYTES && self->sockets[route->socket].channel == NULL)
+        send_counted(self, route, *message);
     else
         send_outside(self, route, message);
 }

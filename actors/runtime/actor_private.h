@@ -6,6 +6,7 @@
 #include "actors/runtime/actor.h"
 #include "actors/net/frames.h"
 #include "actors/net/link.h"
+#include "actors/net/unsent.h"
 #include "smr/events.h"
 #include "wire/base/histogram.h"
 #include "wire/cli/say.h"
@@ -37,6 +38,7 @@ struct actor_route {
     bool routed;           /* that socket is a ROUTER: `to` comes first */
     struct wire_client to; /* the identity there; size 0: the message names the client */
     struct link *link;     /* through a connection of its own to another process; else NULL; owned */
+    struct unsent *unsent; /* its bytes in libzmq; NULL: it has had no large payload */
     uint64_t sent;         /* messages taken by the transport */
     uint64_t sent_bytes;   /* of those taken by a transport out of this process */
     uint64_t refused;      /* messages it would not take; lost */

@@ -121,6 +121,7 @@ void client_core_destroy(struct client_core **core_p)
     group_clear(core, &core->managers);
     wire_shape_free(&core->shape);
     assert(core->free_count == core->request_room || core->out != NULL); /* an allocation failed amid an event */
+    wire_writer_free(&core->inquiry);
     free(core->requests);
     free(core->free_places);
     free(core);
@@ -152,6 +153,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->key = span_of(bytes, from->key.size);
     call->value = span_of(bytes + from->key.size, from->value.size);
     call->key_hash = wire_hash(call->key);
+    call->timeout = from->timeout;
     call->deadline = from->timeout == 0 ? WIRE_NEVER : core->now + from->timeout;
     if (call->deadline < core->next_timeout)
         core->next_timeout = call->deadline;
@@ -207,6 +209,7 @@ static void call_time_out(struct client_core *core, struct call *call)
     const struct group *group =
         call->request == NULL ? NULL : group_find(core, call->request->group);
     bool is_full = group != NULL && group->path.trouble == CLIENT_TROUBLE_FULL;
+    inquiry_withdraw(core, call);
     call_fail_with(core, call, is_full ? CLIENT_REASON_NO_ROOM : CLIENT_REASON_TIMEOUT,
                    is_astray(core) ? home_explain(core) : NULL);
 }
@@ -393,6 +396,8 @@ void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
                         struct client_out *out)
 {
     core_begin(core, now, out);
+    if (request_tag_is_inquiry(tag))
+        inquiry_note_unsent(core, tag);
     struct request *request = request_find(core, tag);
     bool is_last = request != NULL && request_tag_serial(tag) == request->sends.last;
     if (request != NULL)
@@ -479,6 +484,12 @@ wire_time client_core_try_timeout(struct client_core *core, uint32_t id)
 {
     const struct group *group = group_find(core, id);
     return group == NULL ? core->paths.try_timeout : group->path.try_timeout;
+}
+
+wire_time client_core_queued_at(struct client_core *core, uint32_t id)
+{
+    const struct group *group = group_find(core, id);
+    return group == NULL ? 0 : group->path.queued_at;
 }
 
 const struct wire_map *client_core_map(const struct client_core *core)

@@ -35,11 +35,11 @@
 #define CLIENT_CALLS_MAX                                                                           \
     1024                  /* unfinished calls of one client; more: submit says 0, ask again later */
 #define CLIENT_HOPS_MAX 3 /* hints followed in a row without back-off */
-#define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: it is tried again */
+#define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no word of a send: it is tried again */
 #define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
 #define CLIENT_HEDGE_AFTER (10 * WIRE_MS)    /* silence of a QuePaxa leader, beyond twice its usual: others get a copy */
 #define CLIENT_URGENT_AFTER (1 * WIRE_SECOND) /* of that leader's answering nothing at all: the copies are urgent */
-#define CLIENT_LARGE_BYTES (64ul * 1024)     /* such a request is never hedged, and is repeated later than others */
+#define CLIENT_LARGE_BYTES WIRE_LARGE_BYTES  /* such a request is never hedged, and is repeated later than others */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
 #define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest ordinary pause, before jitter */
 #define CLIENT_REFRESH_BUSY WIRE_SECOND        /* between two questions for the topology while there are calls */
@@ -248,6 +248,8 @@ bool client_core_is_former(const struct client_core *core, struct client_endpoin
 size_t client_core_unfinished(const struct client_core *core);
 /* How long a send to that group now waits for its answer: see try_timeout_max. */
 wire_time client_core_try_timeout(struct client_core *core, uint32_t group);
+/* When that group last said that a call waits for its turn; 0: never. For a server, that restarts the call's timeout. */
+wire_time client_core_queued_at(struct client_core *core, uint32_t group);
 /* The map in use, or NULL: none yet, or a fixed server list. Good until the next event. */
 const struct wire_map *client_core_map(const struct client_core *core);
 /* Likewise the whole shape, with the table by which calls are routed. */
@@ -362,6 +364,7 @@ bool client_core_find_detour(const struct client_core *core, wire_time now, stru
     X(retries, "of them, sends of a request that had been sent before")                            \
     X(redirects, "hints to a leader with a newer ballot followed")                                 \
     X(questions, "questions to other replicas who leads, as the leader did not answer")            \
+    X(inquiries, "questions to a server about calls without an answer")                            \
     X(hedges, "copies sent to other replicas, as QuePaxa's leader did not answer")                 \
     X(detours, "followers that began to forward to a leader which the client cannot reach")        \
     X(hints_ignored, "refusals whose hint was old, empty or about the replica itself")             \

@@ -37,9 +37,9 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
     const struct request *oldest = TAILQ_FIRST(&group->flight);
     if (oldest == NULL || !hedges(core, group) || group->path.trouble == CLIENT_TROUBLE_UNREACHABLE)
         return WIRE_NEVER;
-    wire_time first =
-        wire_time_max(oldest->sent, group->path.replicas[group->path.target].answered) +
-        delay(core, group);
+    wire_time since =
+        wire_time_max(oldest->sent, group->path.replicas[group->path.target].answered);
+    wire_time first = path_silence_end(&group->path, since, delay(core, group));
     wire_time gap = 2 * delay(core, group);
     if (oldest->copies + 1 >= group->path.replica_count)
         gap = wire_time_max(gap, GAP_MAX);
@@ -49,8 +49,8 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
 static bool may_copy(const struct client_core *core, const struct group *group,
                      const struct request *request)
 {
-    if (request_sending_time(request) > 0 || request->kind == WIRE_CALL_PAUSE ||
-        request->kind == WIRE_CALL_RESUME)
+    if (request_sending_time(request) > 0 || request->is_announced ||
+        request->kind == WIRE_CALL_PAUSE || request->kind == WIRE_CALL_RESUME)
         return false; /* a late copy would pause the group again */
     return request->kind != WIRE_CALL_WRITE || request_is_in_doubt(request) ||
            (session_is_current(group, request) &&

@@ -4,6 +4,7 @@
  *     core.c          lifetime, events, calls and how they end
  *     core_request.c  requests, their queues and their messages
  *     core_send.c     sending them, pings and timeouts
+ *     core_inquiry.c  asking about a request in place of sending it again
  *     core_reply.c    answers, by status
  *     core_hedge.c    in QuePaxa other replicas get copies of a request while the leader is silent
  *     core_seats.c    finding the managers
@@ -18,8 +19,8 @@
  *     core_watch.c    watches: questions to every partition, and their events
  *     core_place.c    how far a watch is, as text
  *
- * Two modules below them see none of this: path.h decides which replica is called, and sends.h whether a write may have
- * taken effect.
+ * Three modules below them see none of this: path.h decides which replica is called, throttle.h how many requests it gets,
+ * and sends.h whether a write may have taken effect.
  *
  * The life of a request:
  *
@@ -36,6 +37,7 @@
 #include "client/core/path.h"
 #include "client/core/sender.h"
 #include "client/core/sends.h"
+#include "client/core/throttle.h"
 
 /* Which queue of its group a request is in. */
 enum request_state {
@@ -56,6 +58,15 @@ enum request_purpose {
     REQUEST_FOR_WATCH, /* a question of a watch */
 };
 
+/* What the server has said of a request's last send. */
+enum request_fate {
+    REQUEST_FATE_UNKNOWN, /* nothing, or that it has the call */
+    REQUEST_FATE_MISSING, /* it lacks the call */
+    REQUEST_FATE_UNTOLD,  /* it is too old to tell */
+    REQUEST_FATE_DROPPED, /* it has dropped the call from its queue */
+    REQUEST_FATE_INVITED, /* it may be keeping room for the call just now */
+};
+
 struct request {
     TAILQ_ENTRY(request) link;    /* in the queue that state names */
     enum request_state state;     /* see above */
@@ -72,6 +83,12 @@ struct request {
     wire_time sent;               /* when the last one left */
     wire_time first_sent;         /* of MAP: no send was earlier */
     wire_time due;                /* for how long its answer is waited for */
+    wire_time awaited_since;      /* when that wait began */
+    wire_time asks_at;            /* when to inquire; WIRE_NEVER: that was done */
+    enum request_fate fate;       /* see above */
+    unsigned repeats;             /* after a timeout */
+    bool was_sent;                /* with its body */
+    bool is_announced;            /* the last send was only an announcement (wire/log/inquiry.h) */
     wire_replica to;              /* to which replica */
     uint64_t epoch;               /* of the path at that time */
     uint32_t copies;              /* hedged since then, ... */
@@ -113,6 +130,10 @@ struct group {
     struct request_queue flight;  /* those to a target, by time of sending */
     struct request_queue turns;   /* reads that were a replica's turn, by `due` */
     struct request_queue watches; /* questions of watches, to any replica, by `due` */
+    uint32_t flight_count;        /* requests in `flight` and `turns` */
+    struct throttle throttle;     /* limits them */
+    bool throttles_small;         /* small calls have waited, too, and not only bulk */
+    wire_time inquiry_due;        /* none of them has an earlier asks_at */
     struct session sessions[2];   /* by request.may_wait */
     wire_time pipelines_from;     /* it has refused a write with a predecessor, so none is sent before this time */
 };
@@ -160,6 +181,7 @@ struct call {
     uint64_t key_hash;       /* of key */
     struct span key;         /* points behind the struct */
     struct span value;       /* likewise */
+    wire_time timeout;       /* as submitted */
     wire_time deadline;      /* give up then; WIRE_NEVER */
     struct call *earlier;    /* the unfinished call before it on its key, or NULL */
     struct call *later;      /* likewise, the one after it */
@@ -250,6 +272,7 @@ struct client_core {
     uint32_t request_room;     /* places at requests */
     uint32_t *free_places;     /* stack of free ones */
     uint32_t free_count;       /* how many */
+    struct wire_writer inquiry; /* scratch */
     uint64_t last_serial;      /* of sends */
 
     struct client_counters counters; /* what happened */
@@ -314,7 +337,7 @@ struct request *request_new(struct client_core *core, enum request_purpose purpo
                             enum wire_call_kind kind, uint32_t group, struct buf *payload);
 void request_free(struct client_core *core, struct request **request);
 /* A tag is the serial number of the send, then the place of the request. */
-#define REQUEST_PLACE_BITS 20
+#define REQUEST_PLACE_BITS WIRE_PLACE_BITS
 #define REQUEST_PLACE_COUNT (1u << REQUEST_PLACE_BITS)
 /* Out of its queue: HELD. */
 void request_hold(struct client_core *core, struct request *request);
@@ -326,6 +349,12 @@ void request_await(struct client_core *core, struct request *request);
 #define REQUEST_LEADER_TAG (REQUEST_PLACE_COUNT - 1)
 /* Likewise of pings. */
 #define REQUEST_PING_TAG (REQUEST_PLACE_COUNT - 3)
+/* Likewise the place of inquiries. */
+#define REQUEST_INQUIRY_PLACE (REQUEST_PLACE_COUNT - 4)
+static inline bool request_tag_is_inquiry(uint64_t tag)
+{
+    return tag % REQUEST_PLACE_COUNT == REQUEST_INQUIRY_PLACE;
+}
 /* The request a tag belongs to, or NULL. */
 struct request *request_find(struct client_core *core, uint64_t tag);
 static inline uint64_t request_tag_serial(uint64_t tag)
@@ -369,6 +398,25 @@ void group_ask_who_leads(struct client_core *core, const struct group *group, st
 void group_pump(struct client_core *core, struct group *group);
 void group_time_out(struct client_core *core, struct group *group);
 wire_time group_deadline(const struct client_core *core, const struct group *group);
+
+/* --- core_inquiry.c --- */
+/* Returns true if the request's next send is to be an announcement. */
+bool inquiry_announces(const struct client_core *core, const struct group *group, const struct request *request);
+/* Returns true if the request need not wait for the throttle. */
+bool inquiry_spares(const struct group *group, const struct request *request);
+/* The request has just gone into FLIGHT. */
+void inquiry_plan(struct client_core *core, struct group *group, struct request *request);
+/* Sends the inquiries that are due. */
+void inquiry_send(struct client_core *core, struct group *group);
+/* Take an inquiry's answer, or its refusal by the transport. */
+void inquiry_hear(struct client_core *core, struct group *group, enum wire_status status, const struct wire_message *reply);
+void inquiry_note_unsent(struct client_core *core, uint64_t tag);
+/* The last send got BUSY. Returns true if that asks for an announced write. */
+bool inquiry_note_busy(struct client_core *core, struct group *group, struct request *request, bool was_dropped);
+/* A send to the target has timed out. Returns true if it waits on, and is not to be repeated. */
+bool inquiry_waits_on(struct client_core *core, struct group *group, struct request *request);
+/* Tells the servers that they need not begin the call. */
+void inquiry_withdraw(struct client_core *core, const struct call *call);
 
 /* --- core_hedge.c --- */
 /* When the next copy is due; WIRE_NEVER: none is. */
@@ -436,6 +484,8 @@ void session_advance(struct client_core *core, struct group *group);
 wire_time session_deadline(const struct client_core *core, const struct group *group);
 /* Sends the request there, with its session and number. An answer to any of its sends will do. is_copy: see sends.h. */
 struct wire_request_body *session_send(struct client_core *core, struct request *request, wire_replica to, bool is_copy);
+/* Gives an announcement its serial number. */
+void session_announce(struct client_core *core, struct request *request);
 /* The server said BUSY to the request, which is HELD. It loses its number if a write that waits may be the cause. */
 void session_note_busy(struct client_core *core, struct request *request);
 void session_opened(struct client_core *core, struct session *self, uint64_t id);

@@ -52,7 +52,7 @@ static bool send_ahead(struct client_core *core, struct group *group, struct cal
 void order_send_later(struct client_core *core, const struct call *call)
 {
     const struct request *request = call->request;
-    if (call->later == NULL || request == NULL ||
+    if (call->later == NULL || request == NULL || request->is_announced ||
         (request->state != REQUEST_FLIGHT && request->state != REQUEST_AHEAD))
         return;
     struct group *group = group_find(core, request->group);
@@ -131,6 +131,7 @@ void order_advance(struct client_core *core, struct call *call)
     if (request->state == REQUEST_AHEAD && request->epoch == group->path.epoch) {
         request->due = core->now + group->path.try_timeout;
         request_await(core, request);
+        inquiry_plan(core, group, request);
         path_expect_answer(&group->path, core->now, request->to);
         return;
     }

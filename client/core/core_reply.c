@@ -169,6 +169,10 @@ static void on_elsewhere(struct client_core *core, const struct answer *answer)
 static void on_overload(struct client_core *core, const struct answer *answer)
 {
     bool full = answer->reply.status == WIRE_STATUS_FULL;
+    if (!full && inquiry_note_busy(core, answer->group, answer->request, answer->message->reply.session != 0)) {
+        request_enqueue(core, answer->request);
+        return;
+    }
     core->counters.full += full;
     core->counters.busy += !full;
     request_hold(core, answer->request);
@@ -338,6 +342,7 @@ static struct path_reply read_reply(const struct client_core *core, const struct
     uint64_t serial = request_tag_serial(body->tag);
     struct path_reply reply = {.hop = hop, .leader = leader, .ballot = body->ballot};
     reply.kind = body->tag == REQUEST_PING_TAG                     ? PATH_OF_PING
+                 : request_tag_is_inquiry(body->tag)               ? PATH_OF_PING
                  : body->tag == REQUEST_LEADER_TAG                 ? PATH_OF_QUESTION
                  : request != NULL && serial > request->sends.last ? PATH_OF_COPY
                                                                    : PATH_OF_CALL;
@@ -363,6 +368,8 @@ void reply_receive(struct client_core *core, struct group *group, wire_replica h
     if (group != &core->managers && leader != WIRE_NO_REPLICA && leader >= group->path.replica_count)
         shape_doubt(core); /* the group has grown */
     group_resend(core, group, path_hear(&group->path, core->now, &answer.reply));
+    if (request_tag_is_inquiry(message->reply.tag))
+        inquiry_hear(core, group, answer.reply.status, message);
     if (answer.reply.kind == PATH_OF_PING || answer.reply.kind == PATH_OF_QUESTION)
         return;
     bool is_only_send = request != NULL && request->sends.first == serial && request->sends.last == serial;

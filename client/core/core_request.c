@@ -4,10 +4,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Two OPENs per group, the MAP, per call and watch a request to each partition at most, and the places of pings, of the questions
- * who leads, and of those for the topology. */
+/* Two OPENs per group, the MAP, per call and watch a request to each partition at most, and the places of pings, of inquiries,
+ * of the questions who leads, and of those for the topology. */
 static_assert(REQUEST_PLACE_COUNT >
-                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 2) * WIRE_PARTITION_COUNT_MAX + 4,
+                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 2) * WIRE_PARTITION_COUNT_MAX + 5,
               "places never run out");
 /* A request is repeated after so long, however busy its connection is. */
 #define PROGRESS_TIME_MAX (30 * WIRE_SECOND)
@@ -16,7 +16,7 @@ static_assert(REQUEST_PLACE_COUNT >
 
 void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count)
 {
-    *group = (struct group){.id = id};
+    *group = (struct group){.id = id, .inquiry_due = WIRE_NEVER};
     path_init(&group->path, &core->paths, replica_count);
     TAILQ_INIT(&group->sessions[false].waiting);
     TAILQ_INIT(&group->sessions[true].waiting);
@@ -92,6 +92,8 @@ void request_hold(struct client_core *core, struct request *request)
     struct request_queue *queue = queue_of(core, request);
     if (queue != NULL)
         TAILQ_REMOVE(queue, request, link);
+    if (request->state == REQUEST_FLIGHT && request->watch == NULL)
+        group_find(core, request->group)->flight_count--;
     request->state = REQUEST_HELD;
 }
 
@@ -125,6 +127,9 @@ void request_enqueue(struct client_core *core, struct request *request)
     if (request->kind == WIRE_CALL_WRITE && request->number == 0) {
         request->state = REQUEST_WAITING;
         insert_waiting(&group->sessions[request->may_wait], request);
+    } else if (throttle_limit(&group->throttle, core->now) != THROTTLE_NONE && inquiry_spares(group, request)) {
+        request->state = REQUEST_READY;
+        TAILQ_INSERT_HEAD(&group->ready, request, link);
     } else {
         request->state = REQUEST_READY;
         TAILQ_INSERT_TAIL(&group->ready, request, link);
@@ -156,6 +161,7 @@ static void insert_by_due(struct request_queue *queue, struct request *request)
 void request_await(struct client_core *core, struct request *request)
 {
     request->state = REQUEST_FLIGHT;
+    group_find(core, request->group)->flight_count += request->watch == NULL;
     insert_by_due(queue_of(core, request), request);
 }
 

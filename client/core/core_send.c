@@ -92,6 +92,7 @@ static void send_request(struct client_core *core, struct group *group, struct r
     request->epoch = path->epoch;
     request->copies = 0;
     request->gap = 0;
+    request->is_announced = inquiry_announces(core, group, request);
     if (request->watch != NULL)
         watch_aim(core, group, request);
     else if (core->paths.try_timeout_max == core->paths.try_timeout) /* else it follows the link */
@@ -99,6 +100,12 @@ static void send_request(struct client_core *core, struct group *group, struct r
     if (request->watch == NULL || path->trouble != CLIENT_TROUBLE_NONE)
         path_expect_answer(path, core->now, request->to);
     request_await(core, request);
+    if (request->watch == NULL)
+        inquiry_plan(core, group, request);
+    if (request->is_announced) {
+        session_announce(core, request);
+        return;
+    }
     if (trial != WIRE_NO_REPLICA && trial != request->to)
         session_send(core, request, trial, true);
     session_send(core, request, request->to, false)->kind |= hedge_mark(core, group, request);
@@ -106,11 +113,24 @@ static void send_request(struct client_core *core, struct group *group, struct r
         order_send_later(core, request->call);
 }
 
+/* Returns when the first ready request may be sent. */
+static wire_time send_due(const struct client_core *core, const struct group *group)
+{
+    const struct request *first = TAILQ_FIRST(&group->ready);
+    if (first == NULL)
+        return WIRE_NEVER;
+    if (group->flight_count < throttle_limit(&group->throttle, core->now) ||
+        inquiry_spares(group, first))
+        return group->path.not_before;
+    return throttle_deadline(&group->throttle, core->now);
+}
+
 void group_pump(struct client_core *core, struct group *group)
 {
     session_advance(core, group);
-    while (core->now >= group->path.not_before && !TAILQ_EMPTY(&group->ready))
+    while (core->now >= send_due(core, group))
         send_request(core, group, TAILQ_FIRST(&group->ready));
+    inquiry_send(core, group);
     if (core->now >= path_ping_due(&group->path, group_has_requests(group)))
         ping_leader(core, group);
 }
@@ -133,11 +153,14 @@ static void time_out(struct client_core *core, struct group *group, struct reque
 {
     while (core->now >= timeout_of(queue)) {
         struct request *request = TAILQ_FIRST(queue);
-        core->counters.timeouts++;
         if (queue != &group->watches)
             path_note_overdue(&group->path, request->sends.last);
+        if (queue == &group->flight && inquiry_waits_on(core, group, request))
+            continue;
+        core->counters.timeouts++;
         if (queue == &group->flight) {
-            path_time_out(&group->path, core->now, request->epoch, request->to, request->sent);
+            path_time_out(&group->path, core->now, request->epoch, request->to,
+                          request->awaited_since);
             request_enqueue(core, request);
         } else {
             request_unanswered(core, request);
@@ -159,7 +182,7 @@ void group_time_out(struct client_core *core, struct group *group)
 
 wire_time group_deadline(const struct client_core *core, const struct group *group)
 {
-    wire_time due = TAILQ_EMPTY(&group->ready) ? WIRE_NEVER : group->path.not_before;
+    wire_time due = wire_time_min(send_due(core, group), group->inquiry_due);
     due = wire_time_min(due, wire_time_min(timeout_of(&group->flight), timeout_of(&group->turns)));
     due = wire_time_min(due, wire_time_min(timeout_of(&group->watches), watch_ping_due(group)));
     due = wire_time_min(due, wire_time_min(question_due(group), hedge_deadline(core, group)));

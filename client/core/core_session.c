@@ -139,13 +139,19 @@ struct wire_request_body *session_send(struct client_core *core, struct request 
     struct wire_request_body *sent = group_send(core, group_find(core, request->group), to, request->kind, request->payload);
     uint64_t serial = ++core->last_serial;
     assert(serial <= SERIAL_MAX);
-    core->counters.retries += request->sends.first != 0;
+    core->counters.retries += request->was_sent;
+    request->was_sent = true;
     sends_add(&request->sends, (struct send){serial, request->kind, is_copy, (sent->kind & WIRE_CALL_FORWARDED) != 0});
     sent->tag = serial << REQUEST_PLACE_BITS | request->place;
     sent->session = request->session;
     sent->number = request->number;
     sent->lowest = session_lowest(core, request);
     return sent;
+}
+
+void session_announce(struct client_core *core, struct request *request)
+{
+    sends_add(&request->sends, (struct send){.serial = ++core->last_serial, .kind = WIRE_CALL_INQUIRY});
 }
 
 /* A server refuses writes that are far ahead of `lowest` while their answers are large (api_answer_fits). */

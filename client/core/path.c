@@ -7,6 +7,7 @@
 #define RELAY_PATIENCE WIRE_SECOND    /* then another relay may take a silent one's place */
 #define RELAY_LIFE (3 * WIRE_SECOND)  /* an idle client stops pinging after so long a silence */
 #define SENDING_TIME_MAX (1500 * WIRE_MS)
+#define OVERLOAD_LIFE (5 * WIRE_SECOND) /* a group counts as overloaded so long after it said so */
 #define REST_MIN (WIRE_SECOND / 2)
 #define REST_MAX (8 * WIRE_SECOND)
 
@@ -112,7 +113,7 @@ wire_time path_backoff(struct path_config *config, uint32_t pauses)
     return pause / 2 + (wire_time)wire_random_below(&config->random, (uint64_t)(pause / 2) + 1);
 }
 
-static void note_trouble(struct path *self, wire_time now, enum client_trouble trouble)
+void path_note_trouble(struct path *self, wire_time now, enum client_trouble trouble)
 {
     if (self->trouble == CLIENT_TROUBLE_NONE)
         self->trouble_since = now;
@@ -128,7 +129,7 @@ static void note_trouble(struct path *self, wire_time now, enum client_trouble t
 void path_retreat(struct path *self, wire_time now, uint64_t epoch, wire_replica to,
                   enum client_trouble trouble)
 {
-    note_trouble(self, now, trouble);
+    path_note_trouble(self, now, trouble);
     if (epoch != self->epoch)
         return;
     wire_time pause = path_backoff(self->config, self->pauses++);
@@ -143,18 +144,27 @@ void path_retreat(struct path *self, wire_time now, uint64_t epoch, wire_replica
 }
 
 /* If the target still leads, the call may wait for a lock. A pause would then hold other calls up. */
-void path_time_out(struct path *self, wire_time now, uint64_t epoch, wire_replica to,
-                   wire_time sent)
+bool path_stays(struct path *self, wire_time now, wire_replica to, wire_time sent)
 {
     const bool leads = to == self->target &&
                        ((self->confirmed >= sent && !self->is_misplaced) ||
                         self->replicas[to].answered > wire_time_max(sent, now - CLIENT_ASK_AFTER));
-    if (!leads && self->replica_count > 1) {
+    const bool is_busy =
+        to == self->target && self->queued_at != 0 && now - self->queued_at < OVERLOAD_LIFE / 2;
+    path_note_trouble(self, now,
+                      is_busy ? CLIENT_TROUBLE_BUSY
+                      : leads ? CLIENT_TROUBLE_NO_LEADER
+                              : CLIENT_TROUBLE_UNREACHABLE);
+    return leads || is_busy || self->replica_count == 1;
+}
+
+void path_time_out(struct path *self, wire_time now, uint64_t epoch, wire_replica to,
+                   wire_time sent)
+{
+    if (path_stays(self, now, to, sent))
+        self->epoch += epoch == self->epoch;
+    else
         path_retreat(self, now, epoch, WIRE_NO_REPLICA, CLIENT_TROUBLE_UNREACHABLE);
-        return;
-    }
-    note_trouble(self, now, leads ? CLIENT_TROUBLE_NO_LEADER : CLIENT_TROUBLE_UNREACHABLE);
-    self->epoch += epoch == self->epoch;
 }
 
 void path_recover(struct path *self)
@@ -408,12 +418,27 @@ struct path_change path_lose(struct path *self, wire_replica hop)
 
 /* --- a silent leader -------------------------------------------------------------------------- */
 
+void path_note_queue(struct path *self, wire_time now)
+{
+    self->queued_at = now;
+}
+
+/* Under overload it waits until an inquiry has gone unanswered (core_inquiry.c). */
+wire_time path_silence_end(const struct path *self, wire_time since, wire_time usual)
+{
+    if (self->queued_at == 0 || since - self->queued_at >= OVERLOAD_LIFE)
+        return since + usual;
+    const wire_time gap = self->config->try_timeout;
+    return wire_time_max(since + gap / 2, self->queued_at + gap) + wire_time_max(usual, gap / 4);
+}
+
 wire_time path_question_due(const struct path *self, wire_time sent)
 {
     const wire_time silent_since = wire_time_max(sent, self->replicas[self->target].answered);
     if (sent == WIRE_NEVER || self->replica_count == 1)
         return WIRE_NEVER;
-    return wire_time_max(silent_since + CLIENT_ASK_AFTER, self->asked + self->ask_gap);
+    return wire_time_max(path_silence_end(self, silent_since, CLIENT_ASK_AFTER),
+                         self->asked + self->ask_gap);
 }
 
 struct path_question path_next_question(struct path *self, wire_time now, bool is_due)
@@ -441,7 +466,7 @@ wire_time path_ping_due(const struct path *self, bool is_busy)
         !(is_busy || path_has_working_relay(self, self->pinged)))
         return WIRE_NEVER;
     if (self->state == PATH_DIRECT)
-        return self->replicas[self->leader].owed_since + CLIENT_ASK_AFTER;
+        return path_silence_end(self, self->replicas[self->leader].owed_since, CLIENT_ASK_AFTER);
     return self->pinged + (self->ping_rounds < QUICK_ROUNDS ? 1 : 2) * CLIENT_ASK_AFTER;
 }
 

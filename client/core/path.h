@@ -72,6 +72,7 @@ struct path {
     wire_time trouble_since;     /* when that trouble began */
     wire_time trouble_last;      /* when it last had that reason */
 
+    wire_time queued_at; /* when a replica last said that a call waits for its turn; 0: never */
     wire_time confirmed; /* when a replica last said that the target leads */
     wire_time asked;     /* when another replica was last asked who leads ... */
     wire_time ask_gap; /* ... and for how long no other one is; 0: the target has answered since */
@@ -115,6 +116,9 @@ void path_retreat(struct path *self, wire_time now, uint64_t epoch, wire_replica
 /* Likewise if a send to a target has timed out. */
 void path_time_out(struct path *self, wire_time now, uint64_t epoch, wire_replica to,
                    wire_time sent);
+/* Notes such a timeout only as trouble. Returns true if no other replica is worth a try. */
+bool path_stays(struct path *self, wire_time now, wire_replica to, wire_time sent);
+void path_note_trouble(struct path *self, wire_time now, enum client_trouble trouble);
 /* A result has come, so the trouble is over. */
 void path_recover(struct path *self);
 /* These adapt try_timeout. took: WIRE_NEVER unless the send was its request's only one. */
@@ -157,6 +161,10 @@ struct path_question {
     struct wire_ballot known;
 };
 
+/* The group is overloaded, so its silence says little. Questions and pings would only add to its load. */
+void path_note_queue(struct path *self, wire_time now);
+/* Returns when a silence since then is worth a question or a ping. usual: without overload. */
+wire_time path_silence_end(const struct path *self, wire_time since, wire_time usual);
 /* Returns when a question is due, if the oldest open call was sent then; or WIRE_NEVER. */
 wire_time path_question_due(const struct path *self, wire_time sent);
 /* is_due: false for an extra question, which does not put the next one off. */

@@ -2,7 +2,8 @@
 
 void sends_add(struct sends *self, struct send send)
 {
-    const bool changes = send.kind != WIRE_CALL_READ && send.kind != WIRE_CALL_OPEN;
+    const bool changes = send.kind != WIRE_CALL_READ && send.kind != WIRE_CALL_OPEN &&
+                         send.kind != WIRE_CALL_INQUIRY;
     assert(send.serial > self->newest);
     self->newest = send.serial;
     if (self->first == 0)

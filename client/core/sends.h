@@ -27,7 +27,7 @@ struct sends {
 
 struct send {
     uint64_t serial;          /* higher than all before */
-    enum wire_call_kind kind; /* of the request */
+    enum wire_call_kind kind; /* of the request; INQUIRY for an announcement */
     bool is_copy;             /* the client still waits for the send before it */
     bool is_forwarded;        /* it goes through a relay */
 };

@@ -48,6 +48,11 @@ bool client_link_is_moving(const struct client_link *self)
     return client_link_is_up(self) && wire_stream_is_moving(&self->connection.stream);
 }
 
+size_t client_link_unfinished(const struct client_link *self)
+{
+    return wire_stream_untaken(&self->connection.stream);
+}
+
 /* Pauses before the next attempt, unless the host has another number to try. */
 static void rest(struct client_link *self, wire_time now)
 {

@@ -37,6 +37,8 @@ bool client_link_next(struct client_link *self, struct wire_message *message);
 bool client_link_is_up(const struct client_link *self);
 /* Returns true if a large message is leaving or arriving just now. */
 bool client_link_is_moving(const struct client_link *self);
+/* Returns the bytes that have come of the next message. */
+size_t client_link_unfinished(const struct client_link *self);
 /* Sends a message, which is delivered at most once. False: it was not taken. Never waits. The
  * message stays the caller's. */
 bool client_link_send(struct client_link *self, const struct wire_message *message);

@@ -583,6 +583,22 @@ static void note_progress(struct client_net *self, wire_time now)
     }
 }
 
+/* A busy program may come to a timeout before it has come to the answer. Returns true if another round is due. */
+static bool read_backlog(struct client_net *self, wire_time now)
+{
+    bool more = false;
+    for (size_t i = 0; i < self->peer_count; i++) {
+        struct peer *peer = self->peers[i];
+        if (peer->link == NULL || peer->state != PEER_UP)
+            continue;
+        bool has_more = true;
+        for (int taken = 0; has_more && taken <= CLIENT_CALLS_MAX; taken += DRAIN_MESSAGES)
+            has_more = peer_receive(self, peer, now);
+        more |= has_more || peer_look(self, peer, now);
+    }
+    return more;
+}
+
 /* One round over everything that may have changed. True if something did and another round is due.
  */
 static bool work(struct client_net *self, wire_time now)
@@ -595,6 +611,7 @@ static bool work(struct client_net *self, wire_time now)
     }
     sync_cache(self, now);
     if (client_core_deadline(self->core) <= now) {
+        more |= read_backlog(self, now);
         carry_out(self, now); /* a send that no link takes must not time out: it would be in doubt */
         note_progress(self, now);
         client_core_wake(self->core, now, &self->out);

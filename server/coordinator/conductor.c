@@ -146,32 +146,22 @@ void conductor_try_again(struct conductor *self, struct txn_request *request)
                    (wire_time)wire_random_below(&self->random, (uint64_t)(pause / 2) + 1);
 }
 
-/* The API knows a repeated write by its session. A repeated read is a call of its own: it cannot be
- * told from a later read of the same keys, which needs a later answer. */
-static bool is_repeat(const struct txn_request *request, const struct wire_message *m)
-{
-    if (m->conduct.again)
-        return request->tag == m->conduct.tag;
-    return request->connection == m->conduct.connection &&
-           span_equal(buf_span(request->parts.body), buf_span(m->payload));
-}
-
-/* Refreshes only the oldest match, so that the repeats of a read time out of the lock queue. */
-static void note_repeat(struct conductor *self, const struct wire_message *m)
+static struct txn_request *find_request(const struct conductor *self, uint64_t tag)
 {
     struct txn_request *request = TAILQ_FIRST(&self->requests);
-    while (request != NULL && !is_repeat(request, m))
+    while (request != NULL && request->tag != tag)
         request = TAILQ_NEXT(request, link);
-    if (request != NULL)
-        request->heard = self->now;
+    return request;
 }
 
 static void receive_call(struct conductor *self, const struct wire_message *m)
 {
-    if (m->conduct.again || m->conduct.reads)
-        note_repeat(self, m);
-    if (m->conduct.again)
+    if (m->conduct.again) {
+        struct txn_request *awaited = find_request(self, m->conduct.tag);
+        if (awaited != NULL)
+            awaited->heard = self->now;
         return;
+    }
     if (self->request_count == self->requests_max || (!self->leads && !m->conduct.reads)) {
         tell_api(self, m->conduct.tag, false,
                  self->leads ? WIRE_STATUS_BUSY : WIRE_STATUS_NOT_LEADER, span_of(NULL, 0));
@@ -180,7 +170,6 @@ static void receive_call(struct conductor *self, const struct wire_message *m)
     struct txn_request *request = wire_calloc(1, sizeof *request);
     request->tag = m->conduct.tag;
     request->reads = m->conduct.reads;
-    request->connection = m->conduct.connection;
     request->since = request->heard = request->due = self->now;
     parts_init(&request->parts, m->payload);
     TAILQ_INSERT_TAIL(&self->requests, request, link);
@@ -189,16 +178,11 @@ static void receive_call(struct conductor *self, const struct wire_message *m)
 
 static void receive_result(struct conductor *self, const struct wire_message *m)
 {
-    struct txn_request *request;
     if (m->ordered.tag == 0)
         known_begun(self, m);
     if (m->ordered.status == WIRE_STATUS_WRONG_GROUP)
         conductor_doubt_table(self);
-    TAILQ_FOREACH(request, &self->requests, link)
-    {
-        if (request->tag == m->ordered.tag)
-            break;
-    }
+    struct txn_request *request = find_request(self, m->ordered.tag);
     if (request == NULL)
         return;
     struct deal *deal = request->deal;

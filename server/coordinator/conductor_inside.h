@@ -25,7 +25,7 @@
 #include "wire/base/random.h"
 
 enum {
-    CALLS_MAX = 512,     /* clients' requests under way; more get BUSY */
+    CALLS_MAX = WIRE_API_CONDUCTED_MAX, /* clients' requests under way; more get BUSY */
     DEALS_MAX = 1024,    /* deals, with those that still send END; more have to wait */
     PATIENT_FROM = 4,    /* the first attempt whose TRYs are patient */
     LOOKS_MAX = 3,       /* comparisons of a read before it takes locks */
@@ -38,7 +38,7 @@ enum {
     (20 * WIRE_SECOND) /* then a request gets BUSY, before the API takes it for lost */
 /* The timeout of a command to another group. A patient TRY gets CALL_TIME more. */
 #define COMMAND_TIME (4 * WIRE_SECOND)
-/* A waiting client repeats its call. One that has not for so long is gone. */
+/* A waiting client inquires, or repeats its call. One that has not for so long is gone. */
 #define CLIENT_SILENCE (3 * CLIENT_TRY_TIMEOUT)
 #define PAUSE_MIN (5 * WIRE_MS)      /* the first pause between two attempts */
 #define PAUSE_MAX (250 * WIRE_MS)    /* the longest one */
@@ -70,8 +70,7 @@ struct txn_request {
     uint64_t tag;                  /* the API's name for it */
     bool reads;                    /* it changes nothing */
     wire_time since;               /* when it came */
-    uint64_t connection;           /* of its client, as in CONDUCT */
-    wire_time heard;               /* when its client last sent it */
+    wire_time heard;               /* when its client last showed that it waits */
     wire_time due;                 /* when the next attempt begins, if none is under way */
     bool looked;                   /* the read without locks was tried */
     bool waits;                    /* it waits for a reign to begin */

@@ -19,11 +19,14 @@ wire_time wait_timeout(const struct conductor *self, uint32_t partition)
     return wire_time_max(self->health[partition].timeout, 2 * per_send);
 }
 
+/* A partition that says that RPCs wait for their turn is busy, not silent. */
 static bool is_silent(const struct conductor *self, uint32_t partition)
 {
     const struct partition_health *health = &self->health[partition];
+    wire_time heard =
+        wire_time_max(health->heard, client_core_queued_at(self->caller.core, partition));
     return health->timed_out ||
-           (health->open > 0 && self->now - health->heard >= wait_timeout(self, partition));
+           (health->open > 0 && self->now - heard >= wait_timeout(self, partition));
 }
 
 static void answer_busy(struct conductor *self, struct txn_request *request)

@@ -403,7 +403,9 @@ static struct smr_traits kv_describe(struct span body)
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
                                .may_starve = call.op == WIRE_KV_LOOK && call.needs_ranges,
-                               .scan_weight = has_check && call.needs_ranges ? kv_ranges_weight(&check) : 0,
+                               .scan_weight = call.op == WIRE_KV_SCAN         ? WIRE_SCAN_PAGE_COUNT * KV_PAIR_WEIGHT
+                                              : has_check && call.needs_ranges ? kv_ranges_weight(&check)
+                                                                               : 0,
                                .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
 }
 
@@ -544,6 +546,7 @@ static struct smr_summary kv_summarize(const void *self)
                                 .urge = urge_of(self),
                                 .unsaved_bytes = kv_store_unsaved_bytes(store),
                                 .prepared_bytes = 2 * store->deals.kept_bytes, /* with their pages */
+                                .scanned_bytes = store->scanned_bytes,
                                 .live_bytes = store->bytes + RECORD_BYTES * store->records,
                                 .wants_checkpoint = kv_store_wants_checkpoint(store),
                                 .has_index_work = kv_sweep_lacks_pairs(&machine->sweep, store)};

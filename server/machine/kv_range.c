@@ -2,8 +2,6 @@
 
 #include "server/machine/kv_locks.h"
 
-enum { PAIR_WEIGHT = 1024 }; /* to find and hash a pair takes as long as to read so many bytes */
-
 static struct wire_range_pair pair_of(struct span key, struct span stored)
 {
     struct kv_head head;
@@ -160,6 +158,6 @@ uint32_t kv_ranges_weight(const struct wire_check *check)
     struct wire_range range;
     uint64_t weight = 0;
     for (size_t i = 0; wire_check_next_range(check, &i, &range);)
-        weight += range.page_bytes + range.digest.bytes + range.digest.count * PAIR_WEIGHT;
+        weight += range.page_bytes + range.digest.bytes + range.digest.count * KV_PAIR_WEIGHT;
     return (uint32_t)weight;
 }

@@ -247,6 +247,7 @@ static bool is_past(const struct merge *merge, struct span key)
 
 static void hand_on(struct merge *merge, struct span key, struct span value)
 {
+    merge->store->scanned_bytes += KV_PAIR_WEIGHT + value.size;
     if (!merge->all && kv_share_hides(&merge->store->share, key))
         return;
     if (merge->all || !is_gone(merge->store, value))

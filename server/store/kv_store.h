@@ -29,6 +29,8 @@
 #include "smr/machine.h"
 #include "wire/kv/fill.h"
 
+enum { KV_PAIR_WEIGHT = 1024 }; /* to find and hash a pair takes as long as to read so many bytes */
+
 struct kv_store {
     const struct smr_base *base; /* NULL: memory only, nothing is ever frozen */
     struct kv_tree active;       /* changes since the last freeze; without a base: everything */
@@ -36,6 +38,7 @@ struct kv_store {
     bool is_frozen;              /* there are some */
     uint64_t frozen_records;     /* `records` when they were frozen */
     uint64_t skipped;            /* deletes in memory that scans have passed since then */
+    uint64_t scanned_bytes;      /* as in struct smr_summary */
     uint64_t records;            /* pairs in all */
     uint64_t bytes;              /* of their keys and values */
     uint64_t hash_sum;           /* of their hashes, modulo 2^64 */

@@ -37,6 +37,7 @@ static void receive_leadership(struct api *self, wire_time now, const struct wir
         self->wish_open = false;
         self->overseer.ops->lead(self->overseer.self, now, self->leading);
     }
+    self->queue.sweep_at = now;
     if (!self->vacant)
         api_end_waiting(self, now, false, out);
 }
@@ -85,13 +86,14 @@ static void receive_from_client(struct api *self, wire_time now, const struct wi
 /* What holds before and after every step. */
 static void check(const struct api *self)
 {
-    assert(self->open_count - self->cross_count <= self->open_count_max && self->cross_count <= WIRE_API_DEALS_MAX);
+    assert(self->load.counts[SMR_REACH_OWN] <= self->load.calls_max && (self->queue.count > 0 || self->queue.bytes == 0));
     assert((self->first_free == API_PLACES) == (self->open_count == API_PLACES));
     assert(self->open_count > 0 || self->open_bytes == 0);
 }
 
 static void receive(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out)
 {
+    self->now = now;
     smr_steps_note(&self->steps, now);
     if (m->client.size > 0) { /* came in on the client port, whatever its head claims */
         receive_from_client(self, now, m, out);
@@ -158,7 +160,7 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
         api_remind_of_parts(self, now, out);
         break;
     case WIRE_MESSAGE_PING:
-        smr_steps_answer(&self->steps, &self->self, m, out);
+        smr_steps_answer(&self->steps, &self->self, m, out)->pong.commit = now < self->queue.overloaded_until;
         self->notices.are_wanted = true;
         break;
     case WIRE_MESSAGE_PRESSURE:
@@ -166,7 +168,6 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
         self->pressed_by_disk = m->pressure.full;
         self->gap = (wire_time)m->pressure.gap;
         self->gap_until = now + WIRE_PRESSURE_MS * WIRE_MS;
-        api_end_slowed(self, now, self->gap == 0 ? WIRE_NEVER : now, out);
         break;
     default:
         assert(m->type == WIRE_MESSAGE_STATUS);
@@ -184,14 +185,27 @@ static void api_receive(void *role, wire_time now, const struct wire_message *m,
 
 static void api_settle(void *role, wire_time now, struct smr_out *out)
 {
+    api_advance_queue(role, now, out);
     api_oversee(role, now, out);
+}
+
+static void api_hang_up(void *role, const struct wire_client *client)
+{
+    api_drop_queued(role, client);
+}
+
+static void api_congestion(void *role, bool is_congested)
+{
+    struct api *self = role;
+    self->load.is_congested = is_congested;
+    self->queue.due = 0;
 }
 
 static void api_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct api *self = role;
     api_end_waiting(self, now, true, out);
-    api_end_slowed(self, now, now, out);
+    api_advance_queue(self, now, out);
     for (int i = 0; i < STATUS_ASKS_MAX; i++) {
         if (self->asks[i].open && self->asks[i].deadline <= now)
             api_status_finish(self, &self->asks[i], out);
@@ -217,6 +231,7 @@ static wire_time api_deadline(const void *role)
         deadline = self->order.deadline;
     if (api_waiting_deadline(self) < deadline)
         deadline = api_waiting_deadline(self);
+    deadline = wire_time_min(deadline, api_queue_deadline(self));
     if (smr_quest_deadline(&self->quest) < deadline)
         deadline = smr_quest_deadline(&self->quest);
     for (int i = 0; i < STATUS_ASKS_MAX; i++) {
@@ -231,14 +246,14 @@ static void api_leave(void *role, wire_time now, struct smr_out *out)
 {
     struct api *self = role;
     self->leaving = true;
-    api_end_slowed(self, now, WIRE_NEVER, out);
+    self->queue.sweep_at = now;
     api_end_waiting(self, now, false, out);
 }
 
 static bool api_left(const void *role)
 {
     const struct api *self = role;
-    return self->leaving && !self->leading && self->open_count == 0;
+    return self->leaving && !self->leading && self->open_count + self->queue.count == 0;
 }
 
 static void api_figures(const void *role, wire_time now, struct wire_writer *out)
@@ -252,8 +267,11 @@ static void api_destroy(void *role)
     for (int i = 0; i < STATUS_ASKS_MAX; i++)
         wire_writer_free(&self->asks[i].text);
     api_free_waiting(self);
-    for (uint32_t i = 0; i < self->ready_count; i++)
+    api_free_queue(self);
+    for (uint32_t i = 0; i < self->ready_count; i++) {
         buf_unref(&self->calls[i].entry);
+        buf_unref(&self->calls[i].body);
+    }
     free(self->calls);
     api_free_watches(self);
     buf_unref(&self->division);
@@ -271,6 +289,8 @@ static const struct smr_role_ops api_ops = {
     .wake = api_wake,
     .deadline = api_deadline,
     .has_lone_client = api_has_lone_client,
+    .hang_up = api_hang_up,
+    .congestion = api_congestion,
     .leave = api_leave,
     .left = api_left,
     .figures = api_figures,
@@ -294,9 +314,9 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     self->conducts = config->conducts;
     self->reads_through_log = config->reads == SMR_READS_LOG;
     self->reads_spread = config->reads == SMR_READS_SPREAD;
-    self->open_count_max =
-        config->api_calls_max == 0 ? WIRE_API_CALLS_MAX : config->api_calls_max;
-    assert(self->open_count_max <= WIRE_API_CALLS_MAX);
+    TAILQ_INIT(&self->queue.calls);
+    self->load.calls_max = config->api_calls_max == 0 ? WIRE_API_CALLS_MAX : config->api_calls_max;
+    assert(self->load.calls_max <= WIRE_API_CALLS_MAX);
     self->calls = wire_alloc(API_PLACES * sizeof *self->calls);
     api_ready_call(self);
     return (struct smr_role){.ops = &api_ops, .self = self};

@@ -1,4 +1,4 @@
-/* The API: takes clients' calls, hands them to the proposer or refuses them at once, and gives the
+/* The API: takes clients' calls, hands them to the proposer in fair turns or refuses them, and gives the
  * answers back to whoever asked.
  *
  * Takes REQUEST, STATUS_ASK, ADMIN and SNAPSHOT_ASK from clients; RESULT, PRESSURE, SKIPPED, WOKEN and CHORE from the applier;

@@ -16,9 +16,22 @@ void api_ready_call(struct api *self)
     self->calls[index] = (struct call){.next_free = index + 1};
 }
 
-uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request)
+void api_describe_call(struct call *call, const struct api_request *request)
 {
     const struct wire_message *m = request->message;
+    call->kind = m->request.kind;
+    call->read = call->kind == WIRE_CALL_READ;
+    call->client = m->client;
+    call->client.is_read = call->read;
+    call->client_tag = call->copy_tag = m->request.tag;
+    call->session = m->request.session;
+    call->number = m->request.number;
+    call->lowest = m->request.lowest;
+    call->cost = request->cost;
+}
+
+uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request)
+{
     assert(self->first_free < API_PLACES && !self->calls[self->first_free].open);
     uint32_t index = self->first_free;
     struct call *call = &self->calls[index];
@@ -27,33 +40,36 @@ uint64_t api_open_call(struct api *self, wire_time now, const struct api_request
         api_ready_call(self);
     call->open = true;
     call->generation++;
-    call->read = m->request.kind == WIRE_CALL_READ;
-    call->kind = m->request.kind;
+    api_describe_call(call, request);
     call->operation = (uint8_t)operation_of(self, request);
     call->taken_at = now;
-    call->is_cross_group = request->reach != SMR_REACH_OWN;
-    call->bytes = m->payload->size;
-    call->client = m->client;
-    call->client.is_read = call->read;
-    call->client_tag = m->request.tag;
-    api_note_write(self, index, m);
+    call->was_queued = request->has_turn;
+    call->conducted = call->ordered = false;
+    call->body = call->read ? buf_ref(request->message->payload) : NULL;
+    api_index_call(self, call, request);
+    smr_load_begin(&self->load, now, &call->cost);
     self->open_count++;
-    self->cross_count += call->is_cross_group;
-    self->open_bytes += call->bytes;
+    self->open_bytes += call->cost.body_bytes;
     return api_tag(API_OWNER_CALL, call->generation, index);
 }
 
-static void close_call(struct api *self, struct call *call)
+static void close_call(struct api *self, struct call *call, const struct api_answer *answer,
+                       struct smr_out *out)
 {
+    const bool is_elsewhere = answer->status == WIRE_STATUS_NOT_LEADER;
     assert(call->open);
+    api_reply(self, &call->client, call->client_tag, answer, out);
+    api_refuse_copy(self, call, is_elsewhere ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_BUSY, out);
+    LIST_REMOVE(call, by_place);
+    buf_unref(&call->body);
     call->open = false;
     if (call->entry != NULL)
         buf_unref(&call->entry);
     call->next_free = self->first_free;
     self->first_free = (uint32_t)(call - self->calls);
     self->open_count--;
-    self->cross_count -= call->is_cross_group;
-    self->open_bytes -= call->bytes;
+    self->open_bytes -= call->cost.body_bytes;
+    smr_load_end(&self->load, &call->cost);
     assert(self->open_count > 0 || self->open_bytes == 0);
 }
 
@@ -80,6 +96,9 @@ void api_send_reply(struct api *self, const struct wire_client *client, uint64_t
         return; /* the door closes a direct connection */
     if (client->is_forwarded) {
         m = api_reply_through_follower(self, client, &reply, out);
+        if (buf_span(answer->payload).size >= WIRE_LARGE_BYTES)
+            smr_load_note_forwarded(&self->load, self->now, m->forwarded.peer,
+                                    answer->payload->size);
     } else {
         m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
         m->client = *client;
@@ -101,12 +120,10 @@ void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, ui
 {
     const struct api_answer answer = {.status = status, .session = session, .payload = payload};
     struct call *call = api_find_call(self, tag);
-    if (call != NULL) {
-        api_reply(self, &call->client, call->client_tag, &answer, out);
-        close_call(self, call);
-    } else {
+    if (call != NULL)
+        close_call(self, call, &answer, out);
+    else
         self->counters.results_unclaimed++;
-    }
 }
 
 void api_doubt_all(struct api *self, struct smr_out *out)
@@ -123,7 +140,6 @@ void api_doubt_all(struct api *self, struct smr_out *out)
         bool unordered = call->conducted && !call->ordered;
         struct api_answer answer = {.status = unordered || call->read ? WIRE_STATUS_NOT_LEADER
                                                                       : WIRE_STATUS_IN_DOUBT};
-        api_reply(self, &call->client, call->client_tag, &answer, out);
-        close_call(self, call);
+        close_call(self, call, &answer, out);
     }
 }

@@ -7,8 +7,6 @@
  * nothing and is not remembered, and the call stays with the conductor. */
 #include "smr/api/api_state.h"
 
-#include "wire/base/hash.h"
-
 /* The least time between two PART messages. */
 #define PART_TOLD_EVERY (20 * WIRE_MS)
 
@@ -57,16 +55,14 @@ enum wire_status api_judge_conduct(struct api *self, wire_time now, const struct
     return status == WIRE_STATUS_MALFORMED ? WIRE_STATUS_OK : status;
 }
 
-void api_conduct(struct api *self, uint64_t tag, const struct wire_message *m, struct smr_out *out)
+void api_conduct(struct api *self, struct call *call, struct buf *body, struct smr_out *out)
 {
-    struct call *call = api_find_call(self, tag);
     struct wire_message *s = tell(self, WIRE_MESSAGE_CONDUCT, out);
-    s->conduct.tag = tag;
+    s->conduct.tag = api_tag(API_OWNER_CALL, call->generation, (uint32_t)(call - self->calls));
     s->conduct.reads = call->read;
     s->conduct.again = call->conducted;
-    s->conduct.connection = wire_hash(span_of(m->client.bytes, m->client.size));
     call->conducted = true;
-    s->payload = buf_ref(m->payload);
+    s->payload = body == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(body);
 }
 
 static void order(struct api *self, wire_time now, const struct call *call,
@@ -122,6 +118,8 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
     if (m->conducted.tag == 0) {
         order_own(self, now, m, out);
     } else if (!m->conducted.order) {
+        if (m->conducted.status == WIRE_STATUS_OK)
+            api_note_cost(self, m->conducted.tag, 0, m->payload);
         api_answer_call(self, m->conducted.tag, (enum wire_status)m->conducted.status,
                         call != NULL && call->read ? self->reads_spread : 0, m->payload, out);
     } else if (call == NULL || !self->leading) {

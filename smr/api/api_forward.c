@@ -16,6 +16,9 @@
  * clients. The leader appends the follower's seat. */
 #include "smr/api/api_state.h"
 
+#define CROWD_READ_WITHIN (3 * WIRE_SECOND) /* by then its clients know that the leader is busy */
+
+enum { CROWD_CALLS = 256 }; /* in the queue */
 enum { PROCESS_BYTES = sizeof(uint64_t), APPENDED_BYTES = PROCESS_BYTES + sizeof(wire_replica) };
 
 static_assert(WIRE_CONNECTION_ID_BYTES + WIRE_KEY_ID_BYTES + APPENDED_BYTES <=
@@ -29,7 +32,7 @@ bool api_is_to_forward(const struct wire_message *m)
 {
     int kind = m->request.kind ^ WIRE_CALL_FORWARDED;
     return (kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT)) < WIRE_CALL_KINDS ||
-           kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY;
+           kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY || kind == WIRE_CALL_INQUIRY;
 }
 
 void api_forward_request(struct api *self, const struct wire_message *m, struct smr_out *out)
@@ -57,10 +60,22 @@ void api_forward_request(struct api *self, const struct wire_message *m, struct 
     self->counters.requests_forwarded += s->forward.kind < WIRE_CALL_LEADER;
 }
 
+/* The leader begins further large reads only as fast as their answers arrive here (load.h). */
+static void send_receipt(struct api *self, const struct wire_message *m, struct smr_out *out)
+{
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
+    s->forward = (struct wire_forward_body){
+        .peer = m->forwarded.peer, .kind = WIRE_CALL_RECEIPT, .number = m->payload->size};
+    s->payload = buf_copy(span_of(NULL, 0));
+}
+
 void api_receive_forwarded(struct api *self, const struct wire_message *m, struct smr_out *out)
 {
     const struct wire_forwarded_body *answer = &m->forwarded;
     const struct wire_client *caller = &answer->caller;
+    if (m->payload->size >= WIRE_LARGE_BYTES)
+        send_receipt(self, m, out);
     if (caller->size <= PROCESS_BYTES ||
         wire_get_u64(caller->bytes + caller->size - PROCESS_BYTES) != self->opener) {
         self->counters.results_unclaimed++;
@@ -80,6 +95,15 @@ void api_receive_forwarded(struct api *self, const struct wire_message *m, struc
 
 /* --- at the leader ---------------------------------------------------------------------------- */
 
+/* When a crowd comes, a forwarded ping may overtake the direct one, which waits behind its client's
+ * calls. An answer would make that client send all of them again, through the follower. */
+static bool is_ping_of_crowd(const struct api *self, wire_time now,
+                             const struct wire_forward_body *call)
+{
+    return call->kind == WIRE_CALL_TOPOLOGY && self->queue.count >= CROWD_CALLS &&
+           now - self->queue.since < CROWD_READ_WITHIN;
+}
+
 void api_receive_forward(struct api *self, wire_time now, const struct wire_message *m,
                          struct smr_out *out)
 {
@@ -94,6 +118,12 @@ void api_receive_forward(struct api *self, wire_time now, const struct wire_mess
                     .number = call->number,
                     .lowest = call->lowest},
         .payload = m->payload};
+    if (call->kind == WIRE_CALL_RECEIPT) {
+        smr_load_note_receipt(&self->load, now, call->peer, call->number);
+        return;
+    }
+    if (is_ping_of_crowd(self, now, call))
+        return;
     if (call->caller.size == WIRE_CLIENT_ID_BYTES_MAX) {
         self->counters.senseless_messages++;
         return;

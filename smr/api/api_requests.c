@@ -1,10 +1,10 @@
-/* A client's REQUEST: the API judges it, then refuses it or hands it on. A write goes to the proposer
- * (api_submit). So does a read, unless a lease lets it go straight to the applier (api_read). */
+/* A client's REQUEST: the API judges it, then refuses it, queues it or hands it on. A write goes to
+ * the proposer (api_submit). So does a read, unless a lease lets it go straight to the applier
+ * (api_read). */
 #include "smr/api/api_state.h"
 
 #include "wire/log/feature.h"
 
-#define BUSY_SAID (10 * WIRE_SECOND)    /* being overloaded is an event at most that often */
 #define TOPOLOGY_LIFE (5 * WIRE_SECOND) /* a summary this old shows that the managers are silent */
 
 /* --- judging ---------------------------------------------------------------------------------- */
@@ -52,21 +52,10 @@ static bool fits_batch(const struct wire_message *m)
            m->payload->size <= WIRE_LARGE_COMMAND_BYTES_MAX;
 }
 
-/* Cross-group calls have their own quota of entries and bytes, so blocked calls cannot crowd out
- * the call that unblocks them. A conductor holds the answers to all parts of a call, so it gets few
- * calls while answers are large. */
-static bool has_room(const struct api *self, size_t bytes, enum smr_reach reach)
+bool api_serves(const struct api *self, uint8_t kind, bool is_hedged)
 {
-    size_t own_count = self->open_count - self->cross_count;
-    if (reach == SMR_REACH_OTHERS &&
-        self->cross_count * self->answer_size > (size_t)WIRE_UNTAKEN_BYTES)
-        return false;
-    if (reach != SMR_REACH_OWN)
-        return self->cross_count < WIRE_API_DEALS_MAX &&
-               self->open_bytes + bytes <= 2 * (size_t)WIRE_API_BYTES_MAX;
-    return own_count < self->open_count_max &&
-           self->open_bytes + bytes <= (size_t)WIRE_API_BYTES_MAX &&
-           own_count * self->answer_size <= (size_t)WIRE_API_ANSWER_BYTES_MAX;
+    return self->leading || is_hedged ||
+           (self->reads_here && kind == WIRE_CALL_READ && !self->reads_through_log);
 }
 
 /* Returns WIRE_STATUS_OK if the call may be handed on, else the refusal. */
@@ -84,12 +73,9 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_MALFORMED; /* it might lock keys that its predecessor needs */
     if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
-    bool here = self->leading || (m->client.hedge != 0 && request->reach != SMR_REACH_OTHERS) ||
-                (self->reads_here && m->request.kind == WIRE_CALL_READ && !self->reads_through_log);
-    if (!here)
+    if (!api_serves(self, m->request.kind,
+                    m->client.hedge != 0 && request->reach != SMR_REACH_OTHERS))
         return WIRE_STATUS_NOT_LEADER;
-    if (!has_room(self, m->payload->size, request->reach))
-        return WIRE_STATUS_BUSY;
     bool passes = self->pressed_by_disk && request->traits.frees_room;
     if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until && !passes)
         return self->pressed_by_disk ? WIRE_STATUS_FULL : WIRE_STATUS_BUSY;
@@ -221,28 +207,35 @@ void api_read(struct api *self, wire_time now, uint64_t tag, struct buf *query, 
         ask_for_read(self, now, tag, query, out);
 }
 
-static void note_busy(struct api *self, wire_time now)
+static struct smr_cost cost_of(const struct api *self, const struct api_request *request)
 {
-    const struct smr_event *last = smr_events_last(&self->events);
-    if (last == NULL || now - last->at >= BUSY_SAID)
-        smr_events_add_number(&self->events, now, SMR_EVENT_BUSY, self->open_count);
+    const struct wire_message *m = request->message;
+    const struct smr_demand demand = {.connection = request->connection,
+                                      .body_bytes = m->payload->size,
+                                      .operation = request->traits.operation,
+                                      .scan_weight = request->traits.scan_weight,
+                                      .reach = request->reach,
+                                      .is_write = m->request.kind == WIRE_CALL_WRITE,
+                                      .is_forwarded = m->client.is_forwarded};
+    return smr_load_estimate(&self->load, &demand);
 }
 
-void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m, bool has_turn,
                       struct smr_out *out)
 {
     assert(m->type == WIRE_MESSAGE_REQUEST && m->client.size > 0);
     struct api_request request = request_of(self, m);
+    request.connection = api_connection_of(&m->client);
+    request.has_turn = has_turn || api_take_invitation(self, &request);
     if (request.traits.right != WIRE_RIGHT_NODE ||
         m->request.kind != WIRE_CALL_READ) /* idle nodes poll, too */
         smr_lag_notify(&self->notices, now, SMR_LAG_CALLS, &self->self, out);
     if (self->conducts > 0)
         request.reach = api_reach(self, m);
     enum wire_status status = judge(self, now, &request);
-    if ((status == WIRE_STATUS_OK || status == WIRE_STATUS_BUSY) && api_join(self, now, m, out))
+    if ((status == WIRE_STATUS_OK || status == WIRE_STATUS_BUSY) &&
+        api_join(self, now, &request, out))
         return;
-    if (status == WIRE_STATUS_BUSY)
-        note_busy(self, now);
     bool conducted = false;
     if (status == WIRE_STATUS_OK && m->client.is_held_back)
         status = WIRE_STATUS_BUSY;
@@ -254,13 +247,16 @@ void api_take_request(struct api *self, wire_time now, const struct wire_message
         api_refuse(self, m, status, out);
         return;
     }
+    request.cost = cost_of(self, &request);
+    if (api_queue(self, now, &request, out))
+        return;
     uint64_t tag = api_open_call(self, now, &request);
     if (request.reach == SMR_REACH_PART && m->request.kind == WIRE_CALL_WRITE)
         api_note_part(self, now, out);
     if (m->request.kind == WIRE_CALL_READ && self->overseer.ops != NULL)
         self->overseer.ops->asked(self->overseer.self, now, buf_span(m->payload));
     if (conducted)
-        api_conduct(self, tag, m, out);
+        api_conduct(self, api_find_call(self, tag), m->payload, out);
     else if (m->request.kind != WIRE_CALL_READ || self->reads_through_log)
         submit_call(self, now, tag, &request, out);
     else
@@ -303,6 +299,10 @@ static void receive_request(struct api *self, wire_time now, const struct wire_m
         tell_topology(self, now, m, out);
         return;
     }
+    if (m->request.kind == WIRE_CALL_INQUIRY && api_means_us(self, m)) {
+        api_answer_inquiry(self, now, m, out);
+        return;
+    }
     self->counters.requests++;
     if (api_take_watch(self, m, out)) {
         smr_lag_notify(&self->notices, now, SMR_LAG_CALLS, &self->self, out);
@@ -312,14 +312,8 @@ static void receive_request(struct api *self, wire_time now, const struct wire_m
         smr_lone_hear(&self->lone, now, &m->client, self->open_count);
     bool waits = (self->vacant || asks) && is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) &&
                  api_wait(self, now, m);
-    if (waits)
-        return;
-    bool is_slowed = m->request.kind == WIRE_CALL_WRITE && api_slows_writes(self, now) &&
-                     is_judged(self, now, m, WIRE_STATUS_OK);
-    if (!is_slowed)
-        api_take_request(self, now, m, out);
-    else if (!api_join(self, now, m, out))
-        api_slow_write(self, now, m, out);
+    if (!waits)
+        api_take_request(self, now, m, false, out);
 }
 
 /* Only a leader coordinates a call over several partitions. So a follower hedges with an empty

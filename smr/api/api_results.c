@@ -73,7 +73,7 @@ static void finish_call(struct api *self, wire_time now, const struct api_result
     const struct call *call = api_find_call(self, result->tag);
     bool is_read = call != NULL && call->read;
     struct api_answer answer = answer_of(self, result, is_read);
-    if (call != NULL && call->session != 0) {
+    if (call != NULL && call->kind == WIRE_CALL_WRITE) {
         answer.session = 0; /* in a write's result, that field is meant for the conductor */
         api_note_answer(self, call->session, buf_span(result->payload).size);
     }
@@ -131,20 +131,20 @@ static void measure(struct api *self, wire_time now, const struct wire_message *
     const struct call *call = api_find_call(self, m->result.tag);
     if (call == NULL || m->result.status != WIRE_STATUS_OK)
         return;
+    api_note_cost(self, m->result.tag, m->result.scanned, m->payload);
     if (call->operation < SMR_OPERATIONS_MAX)
         wire_histogram_add(&self->took[call->operation], now - call->taken_at);
     if (m->result.at != 0)
         wire_histogram_add(&self->apply_us, now - (wire_time)m->result.at);
 }
 
-/* Estimates the size of the next answers. The average rises fast and falls slowly. */
-static void note_size(struct api *self, const struct buf *answer)
+void api_note_cost(struct api *self, uint64_t tag, uint64_t scanned, const struct buf *answer)
 {
-    size_t size = answer == NULL ? 0 : answer->size;
-    if (size > self->answer_size)
-        self->answer_size += (size - self->answer_size) / 8;
-    else
-        self->answer_size -= (self->answer_size - size) / 64;
+    const struct call *call = api_find_call(self, tag);
+    if (call == NULL)
+        return;
+    const struct smr_outcome outcome = {self->now - call->taken_at, scanned, buf_span(answer).size};
+    smr_load_learn(&self->load, self->now, &call->cost, &outcome);
 }
 
 /* Tells the applier how many bytes of answers the API has taken, once they add up to enough. */
@@ -165,16 +165,13 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
                                       .session = m->result.session,
                                       .until = (wire_time)m->result.until,
                                       .payload = m->payload};
-    enum api_owner owner = owner_of(result.tag);
-    if (owner == API_OWNER_CALL) {
+    if (owner_of(result.tag) == API_OWNER_CALL) {
         measure(self, now, m);
         api_count_pause(self, now, m);
     }
     take_answer(self, m->result.given, out);
     if (m->result.wants_trim)
         smr_quest_judge(&self->quest, now, WIRE_FEATURE_TRIM, out);
-    if (owner != API_OWNER_WATCH)
-        note_size(self, m->payload);
     dispatch(self, now, &result, out);
 }
 

@@ -4,16 +4,20 @@
 
 #include "smr/api/api.h"
 #include "smr/events.h"
+#include "smr/api/fair.h"
+#include "smr/api/load.h"
 #include "smr/api/lone.h"
 #include "smr/api/quest.h"
 #include "smr/lag/reason.h"
 #include "smr/lag/steps.h"
 #include "wire/log/batch.h"
+#include "wire/log/inquiry.h"
 #include "wire/base/figures.h"
 #include "wire/base/histogram.h"
 
 enum { API_PLACES = WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX }; /* for open calls */
 enum { API_SESSION_PLACES = 4096 }; /* for sizes of answers; sessions may share one */
+enum { API_BUCKETS = 16384 };       /* for open and queued calls */
 enum { STATUS_ASKS_MAX = 16 };      /* clients waiting for STATUS; more: dropped, they ask again */
 
 /* Each command or read that the API hands on carries a tag, which comes back with its result and
@@ -44,24 +48,25 @@ struct api_result {
     struct buf *payload; /* the machine's answer, or NULL */
 };
 
-/* A client's call that was handed on. Its tag holds its generation and its index in the table. */
+/* A client's call. Once it is handed on, its tag holds its generation and its index in the table. */
 struct call {
-    uint32_t generation;       /* of this entry; counts up from 1 */
-    bool open;                 /* waiting for its answer */
-    bool read;                 /* changes nothing: never in doubt */
-    uint8_t kind;              /* enum wire_call_kind */
-    uint8_t operation;         /* index into self->took; SMR_OPERATIONS_MAX: not measured */
-    wire_time taken_at;        /* when it came in */
-    uint32_t next_free;        /* index of the next free place */
-    size_t bytes;              /* charged against WIRE_API_BYTES_MAX */
-    struct wire_client client; /* who asked */
-    uint64_t client_tag;       /* under which name */
-    uint64_t session;          /* of a write, by which a repeat is recognised; else 0 */
-    uint64_t number;           /* likewise: which of the session's */
-    uint64_t lowest;           /* likewise: as it came */
-    bool is_cross_group;       /* it spans several groups, or is a part of such a call */
-    bool conducted;            /* the conductor has it */
-    bool ordered;              /* the conductor's command for it is under way */
+    uint32_t generation;              /* of this entry; counts up from 1 */
+    bool open;                        /* it was handed on, and has no answer yet */
+    bool was_queued;                  /* before that */
+    bool read;                        /* changes nothing: never in doubt */
+    uint8_t kind;                     /* enum wire_call_kind */
+    uint8_t operation;                /* index into self->took; SMR_OPERATIONS_MAX: not measured */
+    wire_time taken_at;               /* when it was queued, or handed on */
+    uint32_t next_free;               /* index of the next free place */
+    struct smr_cost cost;             /* as estimated */
+    LIST_ENTRY(call) by_place;        /* in its bucket of self->places */
+    struct wire_client client;        /* who asked */
+    uint64_t client_tag;              /* under which name */
+    uint64_t copy_tag;                /* of a read's newest copy; client_tag: there is none */
+    uint64_t session, number, lowest; /* as in its REQUEST */
+    struct buf *body;                 /* of a read or a queued call; or NULL */
+    bool conducted;                   /* the conductor has it */
+    bool ordered;                     /* the conductor's command for it is under way */
     struct buf *entry; /* its command, if the applier is to judge a refusal as FULL; or NULL */
 };
 
@@ -123,7 +128,23 @@ struct lease {
     wire_slot floor;           /* a read needs this slot applied */
 };
 
-/* A call that came while there is no leader, or a write that waits for its turn. */
+/* Calls that wait for their turn (api_queue.c). */
+struct queue {
+    struct smr_fair turns[SMR_CLASSES]; /* those that are not invited yet */
+    size_t body_bytes[SMR_CLASSES];     /* of them */
+    struct smr_fair invited;            /* the others, in no order that matters */
+    TAILQ_HEAD(, queued_call) calls;    /* all, oldest first */
+    size_t count;                       /* how many */
+    size_t bytes;                       /* their memory */
+    wire_time since;                    /* it has not been empty */
+    unsigned last_class;                /* that had a turn */
+    wire_time due;                      /* when to look for turns, if no event comes before */
+    wire_time sweep_at;                 /* when to look for calls that should be dropped */
+    wire_time overloaded_until;         /* STATUS says so until then ... */
+    wire_time wait;                     /* ... and that the oldest call had waited so long */
+};
+
+/* A call that came while there is no leader. */
 struct waiting_call {
     struct wire_message message; /* as it came, with a reference of its own to the payload */
     wire_time until;             /* then it is handed on or refused */
@@ -147,7 +168,10 @@ struct watches {
 
 /* A client's REQUEST while the API judges it. */
 struct api_request {
-    const struct wire_message *message; /* as it came */
+    const struct wire_message *message; /* as it came; an announced write has no payload */
+    uint64_t connection;                /* a hash of its client's id */
+    struct smr_cost cost;               /* as estimated */
+    bool has_turn;                      /* it has waited in the queue */
     struct smr_traits traits;           /* of its body; zero if its kind has none */
     enum smr_reach reach;               /* whether other groups take part */
 };
@@ -194,8 +218,8 @@ struct api {
     bool vacant;                 /* the leader has died, and an election is under way */
     struct wire_ballot leader;   /* newest leader known, none: round 0 */
     struct waiting waiting;      /* calls that wait for that election */
-    struct waiting slowed;       /* writes that wait because checkpoints lag */
-    wire_time gap;               /* between two writes, ... */
+    struct queue queue;          /* calls that wait for their turn */
+    wire_time gap;               /* between two writes while checkpoints lag, ... */
     wire_time gap_until;         /* ... until then */
     wire_time last_turn;         /* of the newest of those writes */
     struct watches watches;      /* beside the calls below */
@@ -205,10 +229,10 @@ struct api {
     uint32_t writes[API_PLACES]; /* by session and number: index of the last such call */
     uint32_t first_free;         /* index, or API_PLACES */
     size_t open_count;           /* open calls */
-    size_t open_count_max;       /* quota of calls; cross-group calls have another */
-    size_t cross_count;          /* open calls that are cross-group */
     size_t open_bytes;           /* their bytes */
-    size_t answer_size;          /* moving average of the size of answers */
+    struct smr_load load;        /* of those, and of invited ones */
+    LIST_HEAD(call_list, call) places[API_BUCKETS];  /* by connection and place; newest first */
+    wire_time now;                                   /* of the last message */
     uint32_t write_answer_sizes[API_SESSION_PLACES]; /* by session: of its latest answers */
     uint64_t taken;          /* bytes of answers that the applier was told are taken */
     size_t untaken_max;      /* see smr/config.h */
@@ -235,6 +259,8 @@ struct api {
 
 /* Initialises one more entry of the table. Most of its megabyte is never needed. */
 void api_ready_call(struct api *self);
+/* Copies the request's client, head and cost. */
+void api_describe_call(struct call *call, const struct api_request *request);
 /* Gives the request an entry, and returns its tag. The table must have room. */
 uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request);
 /* Returns the open call with that tag, or NULL if it was answered already. */
@@ -254,11 +280,13 @@ void api_send_reply(struct api *self, const struct wire_client *client, uint64_t
 
 void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
                          struct smr_out *out);
-/* Hands a call on, or refuses it. */
-void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+/* Hands a call on, queues it or refuses it. has_turn: it comes from the queue. */
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m, bool has_turn,
                       struct smr_out *out);
 /* Returns true if the message is addressed to this group and cluster. */
 bool api_means_us(const struct api *self, const struct wire_message *m);
+/* Returns true if this replica takes such calls now. */
+bool api_serves(const struct api *self, uint8_t kind, bool is_hedged);
 /* Submits a command to the proposer. */
 void api_submit(struct api *self, wire_time now, const struct wire_command *command,
                 struct smr_out *out);
@@ -289,6 +317,8 @@ struct wire_message *api_reply_through_follower(struct api *self, const struct w
 
 /* index: of a call or a watch; 0 for the other owners. */
 uint64_t api_tag(enum api_owner owner, uint32_t counter, uint32_t index);
+/* Notes the cost of the call with that tag, if it is open. */
+void api_note_cost(struct api *self, uint64_t tag, uint64_t scanned, const struct buf *answer);
 /* Take RESULT and REFUSED. Each hands the result to the owner that its tag names. */
 void api_receive_result(struct api *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out);
@@ -350,8 +380,9 @@ enum wire_status api_judge_conduct(struct api *self, wire_time now, const struct
 void api_note_part(struct api *self, wire_time now, struct smr_out *out);
 /* The same with each chore, if there are other groups. */
 void api_remind_of_parts(struct api *self, wire_time now, struct smr_out *out);
-/* Passes a call to the conductor: when it is opened, and each time that its client repeats it. */
-void api_conduct(struct api *self, uint64_t tag, const struct wire_message *m, struct smr_out *out);
+/* Passes a call to the conductor: with its body when it is opened, and with NULL each time that its
+ * client shows that it still waits. */
+void api_conduct(struct api *self, struct call *call, struct buf *body, struct smr_out *out);
 /* Takes CONDUCTED: the conductor answers a call, or wants a command ordered. */
 void api_take_conducted(struct api *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out);
@@ -390,13 +421,41 @@ void api_order_preference(struct api *self, wire_time now, wire_replica replica,
 /* Takes the result of that command, and answers the operator. */
 void api_finish_preference(struct api *self, const struct api_result *result, struct smr_out *out);
 
-/* --- api_repeat.c: a write that comes again --------------------------------------------------- */
+/* --- api_queue.c: calls that wait for their turn ---------------------------------------------- */
 
-/* Indexes a new call by session and number, so that api_join finds it. */
-void api_note_write(struct api *self, uint32_t index, const struct wire_message *m);
-/* Returns true if the same write is under way already. That call's answer then goes to this
- * request. */
-bool api_join(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out);
+/* Returns true, and frees the room that was kept, if the client was invited to send the request. */
+bool api_take_invitation(struct api *self, const struct api_request *request);
+/* Queues the request, or refuses it if the queue is full. Returns false if it may begin now. */
+bool api_queue(struct api *self, wire_time now, struct api_request *request, struct smr_out *out);
+/* Begins the calls whose turn has come. Call it after each round. */
+void api_advance_queue(struct api *self, wire_time now, struct smr_out *out);
+wire_time api_queue_deadline(const struct api *self);
+/* The client of a queued call waits for so long yet; with 0 the call is freed. Returns false if the
+ * client has missed its invitation. */
+bool api_keep_queued(struct api *self, wire_time now, struct call *call, uint32_t left_ms);
+/* Drops the calls of a client that has gone. */
+void api_drop_queued(struct api *self, const struct wire_client *client);
+/* Returns true if a queued or open call is late only because this replica is busy. */
+bool api_waits_for_others(const struct api *self, wire_time now, const struct call *call);
+void api_queue_figures(const struct api *self, wire_time now, struct wire_writer *out);
+void api_free_queue(struct api *self);
+
+/* --- api_repeat.c: a client that has no answer yet -------------------------------------------- */
+
+uint64_t api_connection_of(const struct wire_client *client);
+/* Makes the request's open or queued call known to the functions below. */
+void api_index_call(struct api *self, struct call *call, const struct api_request *request);
+/* Returns the client's queued call of the same kind and place, or NULL. */
+struct call *api_find_queued(struct api *self, const struct api_request *request);
+/* Returns true if the request is a copy of an open call, and needs no work of its own. */
+bool api_join(struct api *self, wire_time now, const struct api_request *request,
+              struct smr_out *out);
+/* Refuses the copy of a read, if it has one. */
+void api_refuse_copy(struct api *self, const struct call *call, enum wire_status status,
+                     struct smr_out *out);
+/* Takes a REQUEST of the kind INQUIRY. */
+void api_answer_inquiry(struct api *self, wire_time now, const struct wire_message *m,
+                        struct smr_out *out);
 
 /* Notes the size of the answer to a session's write. */
 void api_note_answer(struct api *self, uint64_t session, size_t size);
@@ -409,14 +468,7 @@ bool api_answer_fits(const struct api *self, const struct wire_message *m);
 bool api_wait(struct api *self, wire_time now, const struct wire_message *m);
 /* Hands on or refuses the waiting calls; with `late`, only those that have timed out. */
 void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out *out);
-/* Returns true if writes are spaced out just now. */
-bool api_slows_writes(const struct api *self, wire_time now);
-/* Queues a write until its turn, or refuses it if that is too late. */
-void api_slow_write(struct api *self, wire_time now, const struct wire_message *m,
-                    struct smr_out *out);
-/* Hands on or refuses the slowed writes whose turn comes by `until`. */
-void api_end_slowed(struct api *self, wire_time now, wire_time until, struct smr_out *out);
-/* Returns when the next waiting call or slowed write is due; WIRE_NEVER: there is none. */
+/* Returns when the next waiting call is due; WIRE_NEVER: there is none. */
 wire_time api_waiting_deadline(const struct api *self);
 void api_free_waiting(struct api *self);
 

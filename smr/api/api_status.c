@@ -49,7 +49,8 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     wire_figure_number(out, "api.open_calls", self->open_count);
     wire_figure_number(out, "api.open_bytes", self->open_bytes);
     wire_figure_number(out, "api.watches", self->watches.count);
-    wire_figure_number(out, "api.open_calls_max", self->open_count_max);
+    wire_figure_number(out, "api.open_calls_max", self->load.calls_max);
+    api_queue_figures(self, now, out);
     wire_figure_number(out, "api.allow_admin", self->allow_admin);
     wire_figure_number(out, "api.features_known", self->machine->features);
     if (self->leading)

@@ -3,10 +3,7 @@
  * leader. None of them was proposed, so none is in doubt.
  *
  * A client whose leader is silent asks another replica who leads (WIRE_CALL_LEADER). That question
- * waits here, too, until there is a newer leader, even if the old one is not known to be dead.
- *
- * While checkpoints lag, writes wait in a second queue, which lets them go at even gaps
- * (smr/applier/applier_room.c). Reads pass it. */
+ * waits here, too, until there is a newer leader, even if the old one is not known to be dead. */
 #include "smr/api/api_state.h"
 
 #include <stdlib.h>
@@ -49,10 +46,10 @@ static wire_time first_due(const struct waiting *waiting)
 }
 
 /* Returns false if the queue has no room. */
-static bool add(struct api *self, struct waiting *waiting, const struct wire_message *m,
-                wire_time until)
+static bool add(struct api *self, const struct wire_message *m, wire_time until)
 {
-    size_t bytes = self->waiting.bytes + self->slowed.bytes + self->open_bytes + m->payload->size;
+    struct waiting *waiting = &self->waiting;
+    size_t bytes = self->waiting.bytes + self->open_bytes + m->payload->size;
     if (self->leaving || waiting->count == WIRE_API_WAITING_MAX ||
         bytes > (size_t)WIRE_API_BYTES_MAX)
         return false;
@@ -66,16 +63,14 @@ static bool add(struct api *self, struct waiting *waiting, const struct wire_mes
 static void resume(struct api *self, wire_time now, struct waiting_call *call, struct smr_out *out)
 {
     if (api_admit(self, &call->message.client))
-        api_take_request(self, now, &call->message, out);
+        api_take_request(self, now, &call->message, false, out);
     buf_unref(&call->message.payload);
 }
-
-/* --- elections -------------------------------------------------------------------------------- */
 
 bool api_wait(struct api *self, wire_time now, const struct wire_message *m)
 {
     bool waits = (m->request.kind != WIRE_CALL_LEADER || is_open_question(self, m)) &&
-                 add(self, &self->waiting, m, now + PATIENCE);
+                 add(self, m, now + PATIENCE);
     self->counters.requests_waited += waits;
     return waits;
 }
@@ -94,57 +89,16 @@ void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out 
     }
 }
 
-/* --- slowed writes ---------------------------------------------------------------------------- */
-
-bool api_slows_writes(const struct api *self, wire_time now)
-{
-    return self->leading && !self->leaving && self->gap > 0 && now < self->gap_until;
-}
-
-void api_slow_write(struct api *self, wire_time now, const struct wire_message *m,
-                    struct smr_out *out)
-{
-    wire_time turn = self->last_turn + self->gap;
-    if (turn <= now && self->slowed.count == 0) {
-        self->last_turn = now;
-        api_take_request(self, now, m, out);
-    } else if (turn - now <= WIRE_WRITE_DELAY_MS_MAX * WIRE_MS &&
-               add(self, &self->slowed, m, turn)) {
-        self->last_turn = turn;
-        self->counters.writes_slowed++;
-    } else {
-        api_refuse(self, m, WIRE_STATUS_BUSY, out);
-    }
-}
-
-void api_end_slowed(struct api *self, wire_time now, wire_time until, struct smr_out *out)
-{
-    while (self->slowed.count > 0 && first_due(&self->slowed) <= until) {
-        struct waiting_call call = take_first(&self->slowed);
-        resume(self, now, &call, out);
-    }
-    if (self->slowed.count == 0 && self->last_turn > now)
-        self->last_turn = now;
-}
-
-/* --- both queues ------------------------------------------------------------------------------ */
-
 wire_time api_waiting_deadline(const struct api *self)
 {
-    return wire_time_min(first_due(&self->waiting), first_due(&self->slowed));
-}
-
-static void free_queue(struct waiting *waiting)
-{
-    while (waiting->count > 0) {
-        struct waiting_call call = take_first(waiting);
-        buf_unref(&call.message.payload);
-    }
-    free(waiting->calls);
+    return first_due(&self->waiting);
 }
 
 void api_free_waiting(struct api *self)
 {
-    free_queue(&self->waiting);
-    free_queue(&self->slowed);
+    while (self->waiting.count > 0) {
+        struct waiting_call call = take_first(&self->waiting);
+        buf_unref(&call.message.payload);
+    }
+    free(self->waiting.calls);
 }

@@ -114,6 +114,9 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
         report(self, now, out);
     else if (self->reported != self->applied || self->reported_saved != self->saved)
         report_progress(self, now, out);
+    self->scanned = smr_summarize(&self->machine).scanned_bytes; /* no call pays for the work above */
+    if (!applier_yields(self))
+        self->step_scanned = 0;
     check(self);
 }
 
@@ -129,6 +132,12 @@ static void applier_wake(void *role, wire_time now, struct smr_out *out)
     if (!applier_has_room(self) && now >= self->given_at + TAKEN_PATIENCE) {
         self->now = now; /* or the next wait for room would be over at once */
         applier_make_room(self, self->given, out);
+    }
+    if (applier_yields(self)) {
+        self->now = now;
+        smr_steps_note(&self->steps, now);
+        self->step_scanned = 0;
+        applier_make_room(self, self->taken, out);
     }
     applier_index(self, now);
     if (now >= self->chore_due)
@@ -149,6 +158,8 @@ static wire_time applier_deadline(const void *role)
 {
     const struct applier *self = role;
     wire_time first = wire_time_min(self->report_deadline, wire_time_min(self->chore_due, self->tick_due));
+    if (applier_yields(self))
+        return self->now;
     if (self->installing != 0)
         first = wire_time_min(first, self->install_retry);
     else if (self->image != NULL)

@@ -15,6 +15,8 @@ struct wire_message *applier_send_result(struct applier *self, struct smr_out *o
     if (body != NULL && applier_has_room(self))
         self->given_at = self->now;
     m->result.given = self->given += buf_span(body).size;
+    m->result.scanned = self->call_scanned;
+    self->call_scanned = 0;
     m->result.wants_trim =
         (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
         smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
@@ -188,11 +190,14 @@ bool applier_apply_batch(struct applier *self, struct smr_out *out)
         answer.status = apply_command(self, &open->moment, &command, &answer.session, &answer.body);
         bool is_large = open->is_ours && applier_is_large(self, answer.body);
         if (open->is_ours)
+            applier_count_scans(self);
+        open->has_yielded = open->is_ours && self->call_scanned > 0 && applier_yields(self);
+        if (open->is_ours)
             applier_answer(self, &command, &answer, out);
         applier_take_turn(self, out);
         buf_unref(&answer.body);
         open->moment.index++;
-        if (is_large && !applier_has_room(self) && self->freeze_until == 0)
+        if (((is_large && !applier_has_room(self)) || open->has_yielded) && self->freeze_until == 0)
             return false;
     }
     close_batch(self, out);

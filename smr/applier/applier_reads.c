@@ -3,7 +3,8 @@
 
 #include "wire/base/buf.h"
 
-enum { TRIES_BEFORE_LOG = 8 }; /* see applier_order_read */
+enum { TRIES_BEFORE_LOG = 8 };       /* see applier_order_read */
+enum { SCANNED_BYTES_PER_US = 200 }; /* by a machine that is not slow */
 
 /* Returns true if the state has slots from a later leader. The proposer allowed the read while it
  * led, with an index no lower than its first slot, so a foreign slot past that index is a later
@@ -18,6 +19,20 @@ static bool is_overtaken(const struct applier *self, const struct waiting_read *
 bool applier_has_room(const struct applier *self)
 {
     return self->given - self->taken < self->untaken_max;
+}
+
+void applier_count_scans(struct applier *self)
+{
+    uint64_t scanned = smr_summarize(&self->machine).scanned_bytes;
+    self->call_scanned = scanned > self->scanned ? scanned - self->scanned : 0;
+    self->step_scanned += self->call_scanned;
+    self->scanned = scanned;
+    smr_steps_excuse(&self->steps, (wire_time)(self->call_scanned / SCANNED_BYTES_PER_US));
+}
+
+bool applier_yields(const struct applier *self)
+{
+    return self->step_scanned > self->untaken_max / 4;
 }
 
 /* No read runs while a snapshot is being installed, or while a pause hides the newest changes. */
@@ -67,12 +82,19 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
     wire_writer_clear(&self->answer);
     enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,
                                                        buf_span(read->body), &self->answer);
+    applier_count_scans(self);
     if (status == SMR_NOT_NOW)
         return put_off(self, read, out);
     struct buf *answer = wire_writer_take(&self->answer);
     applier_send_result(self, out, read->tag, status, 0, answer)->result.until = read->until;
     buf_unref(&answer);
     return true;
+}
+
+static bool is_due(const struct applier *self, const struct waiting_read *read)
+{
+    return read->after <= self->applied && applier_has_room(self) &&
+           !(read->scans && applier_yields(self));
 }
 
 void applier_answer_waiting(struct applier *self, struct smr_out *out)
@@ -82,12 +104,17 @@ void applier_answer_waiting(struct applier *self, struct smr_out *out)
         return;
     for (size_t i = 0; i < self->read_count; i++) {
         struct waiting_read *read = &self->reads[i];
-        if (read->after > self->applied || !applier_has_room(self) || !answer_read(self, read, out))
+        if (!is_due(self, read) || !answer_read(self, read, out))
             self->reads[left++] = *read;
         else
             buf_unref(&read->body);
     }
     self->read_count = left;
+}
+
+static bool scans(const struct applier *self, const struct waiting_read *read)
+{
+    return self->machine.ops->describe(buf_span(read->body)).scan_weight > 0;
 }
 
 void applier_receive_read(struct applier *self, const struct wire_message *message,
@@ -101,9 +128,10 @@ void applier_receive_read(struct applier *self, const struct wire_message *messa
                                 .time_ms = time_by_clock(self),
                                 .body = message->payload};
     applier_note_read(self, buf_span(read.body));
-    if (read.after <= self->applied && may_read(self) && applier_has_room(self) &&
-        answer_read(self, &read, out))
+    read.scans = applier_yields(self) && scans(self, &read);
+    if (is_due(self, &read) && may_read(self) && answer_read(self, &read, out))
         return;
+    read.scans = scans(self, &read);
     self->counters.reads_waited += read.after == read.index;
     if (self->read_count == self->read_capacity) {
         self->read_capacity = self->read_capacity == 0 ? 16 : self->read_capacity * 2;
@@ -118,7 +146,8 @@ void applier_make_room(struct applier *self, uint64_t taken, struct smr_out *out
     if (taken > self->taken)
         self->taken = taken;
     /* Reads and the open batch take turns in being first, so that neither keeps the other waiting. */
-    self->reads_first = !self->reads_first;
+    if (!applier_yields(self))
+        self->reads_first = !self->reads_first;
     if (self->reads_first)
         applier_answer_waiting(self, out);
     applier_apply_early(self, out);

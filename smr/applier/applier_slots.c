@@ -90,7 +90,8 @@ void applier_apply_early(struct applier *self, struct smr_out *out)
 {
     if (self->installing != 0)
         return;
-    if (self->open.bytes != NULL && applier_has_room(self)) {
+    if (self->open.bytes != NULL && applier_has_room(self) &&
+        !(self->open.has_yielded && applier_yields(self))) {
         go_on(self, out);
         /* The next batch may stay open, too, and then the round would end amid a batch again. */
         if (self->machine.base != NULL)
@@ -111,6 +112,10 @@ void applier_receive_chosen(struct applier *self, const struct wire_message *mes
     wire_slot slot = message->chosen.slot;
     if (slot <= self->applied || self->installing != 0)
         return; /* a duplicate, or the acceptor will send it again */
+    while (slot > self->applied + WIRE_WINDOW_SLOTS && applier_yields(self)) {
+        self->step_scanned = 0; /* a longer step costs less than dropping this slot */
+        applier_apply_early(self, out);
+    }
     if (slot != self->applied + 1) {
         keep_early(self, message);
         return;

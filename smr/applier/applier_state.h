@@ -19,6 +19,7 @@ struct waiting_read {
     uint64_t until;   /* as in READ_AT */
     uint64_t tries;   /* how often the machine has said "not now" */
     bool follows;     /* as in READ_AT: this replica does not lead */
+    bool scans;       /* it may read much */
     uint64_t time_ms; /* log time when it came, as in smr_machine_ops.query */
     struct buf *body; /* the query */
 };
@@ -39,6 +40,7 @@ struct open_batch {
     uint64_t step_ms;         /* the log time that it added */
     uint64_t features;        /* in use before it */
     bool is_ours;             /* this process answers its calls */
+    bool has_yielded;         /* its last command has ended the step */
     bool has_empty_command;   /* so far */
 };
 
@@ -120,6 +122,9 @@ struct applier {
     wire_time install_retry;    /* when to repeat INSTALL */
     bool pressed;               /* the API was told to refuse writes */
     bool starved;               /* the reason: the disk is too full for a larger checkpoint */
+    uint64_t scanned;           /* the machine's scanned_bytes, as it last said */
+    uint64_t step_scanned;      /* of them, in this step */
+    uint64_t call_scanned;      /* of them, for the call whose result is next */
     bool reads_first;           /* reads had the first turn when the API last made room */
     wire_time gap;              /* between two writes, as the API was told; 0: none */
     uint64_t frozen_commands;   /* counters.applied_commands at the last freeze */
@@ -326,6 +331,11 @@ void applier_answer_waiting(struct applier *self, struct smr_out *out);
 /* Returns true if the API has taken enough answers for the applier to give another. The size of an
  * answer is unknown in advance. */
 bool applier_has_room(const struct applier *self);
+/* Call it after the machine has run a call. */
+void applier_count_scans(struct applier *self);
+/* Returns true if this step has scanned enough. Further scans wait until the applier has taken its
+ * other messages. */
+bool applier_yields(const struct applier *self);
 /* The API has taken the answers up to there. */
 void applier_make_room(struct applier *self, uint64_t taken, struct smr_out *out);
 

@@ -235,6 +235,7 @@ struct keeper {
     wire_time behind_since;       /* when */
     wire_time behind_shown;       /* people were told last how far it is */
     struct wire_writer scratch;   /* for lists */
+    struct smr_out deferred; /* messages with slots that wait for the applier, oldest first */
     struct smr_events events;     /* what happened lately */
     struct smr_counters counters;
 };
@@ -539,8 +540,10 @@ bool room_is_short(const struct keeper *self);
 /* Call it after each APPLIED. */
 void room_note_state(struct keeper *self, wire_time now, const struct wire_applied_body *applied, struct smr_out *out);
 /* Returns true if the message brings slots while too many wait for the applier. The log would else grow until the disk
- * is full, since it is cut only behind a checkpoint. The sender repeats the message, or goes on without this replica. */
+ * is full, since it is cut only behind a checkpoint. */
 bool room_refuses(const struct keeper *self, const struct wire_message *m);
+/* Keeps such a message in self->deferred, so that its sender need not repeat it. Drops it if too many wait. */
+void room_defer(struct keeper *self, const struct wire_message *m);
 
 /* --- ready.c ---------------------------------------------------------------------------------- */
 

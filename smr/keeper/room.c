@@ -112,3 +112,15 @@ bool room_refuses(const struct keeper *self, const struct wire_message *m)
     return backlog > 2 * (uint64_t)WIRE_WINDOW_BYTES &&
            backlog / WIRE_CHECKPOINT_BEHIND > self->checkpointing.log_bytes;
 }
+
+void room_defer(struct keeper *self, const struct wire_message *m)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < self->deferred.count; i++)
+        bytes += self->deferred.effects[i].message.payload->size;
+    self->counters.refused_backlog++;
+    if (self->deferred.count == WIRE_WINDOW_SLOTS || bytes >= (size_t)WIRE_CREDIT_BYTES)
+        return;
+    *smr_out_tell(&self->deferred, &self->self, m->type, WIRE_ROLE_ACCEPTOR) = *m;
+    buf_ref(m->payload);
+}

@@ -127,10 +127,19 @@ static wire_time wait_of(uint64_t said)
     return said > (uint64_t)SMR_WAITS_MAX ? SMR_WAITS_MAX : (wire_time)said;
 }
 
+/* A crowd gives the leader's applier long steps, and would do the same to the next leader's. */
+static bool is_excused(const struct smr_lag *self, enum wire_role role)
+{
+    return self->is_overloaded && role == WIRE_ROLE_APPLIER;
+}
+
 static void receive_from_sibling(struct smr_lag *self, wire_time now, const struct wire_message *m)
 {
     self->owed_since[m->sender.role] = 0;
-    smr_waits_add(&self->threads, now, wait_of(m->pong.waited));
+    if (m->sender.role == WIRE_ROLE_API)
+        self->is_overloaded = m->pong.commit != 0;
+    if (!is_excused(self, m->sender.role))
+        smr_waits_add(&self->threads, now, wait_of(m->pong.waited));
     bool is_long = wait_of(m->pong.commit) >= CHECKPOINT_QUICK;
     if (m->sender.role == WIRE_ROLE_APPLIER && self->leads)
         smr_waits_add(&self->checkpoints, now, is_long ? wait_of(m->pong.commit) : 0);
@@ -189,7 +198,7 @@ static void note_silences(struct smr_lag *self, wire_time now, wire_time stood_s
         enum wire_role role = siblings[i];
         if (self->owed_since[role] != 0)
             self->owed_since[role] += stood_still;
-        if (owed_for(self, now, role) >= SMR_WAITS_SLICE)
+        if (owed_for(self, now, role) >= SMR_WAITS_SLICE && !is_excused(self, role))
             smr_waits_add(role == WIRE_ROLE_ACCEPTOR ? &self->disk : &self->threads, now,
                           owed_for(self, now, role));
     }

@@ -60,6 +60,7 @@ struct smr_lag {
     bool reacts;                    /* the group is to route around slow replicas */
     bool bears_distance;            /* the group keeps a replica however far away it is */
     bool leads;                     /* this replica takes the writes; the owner sets it */
+    bool is_overloaded;             /* as its API said last */
     struct wire_random random;      /* varies the ticks, so that no rhythm hides between them */
 
     struct smr_steps steps;                /* the steps of the owner's thread; it notes them */

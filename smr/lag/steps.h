@@ -25,6 +25,12 @@ static inline void smr_steps_note(struct smr_steps *self, wire_time now)
     self->last = now;
 }
 
+/* The step at hand does so much work that it may take that much longer. */
+static inline void smr_steps_excuse(struct smr_steps *self, wire_time time)
+{
+    self->last += time;
+}
+
 /* Returns the part of the newest pause that lies after `since`, when some work became due. */
 static inline wire_time smr_steps_waited(const struct smr_steps *self, wire_time since)
 {

@@ -4,7 +4,7 @@
  * was configured for (smr_timing_far). A leader that measures a larger one logs a warning.
  *
  * A single answer may have waited for a commit, or behind large values. So only the quickest of
- * many counts. */
+ * many counts, and none while the leader sends much. */
 #include "smr/proposer/proposer_state.h"
 
 #include <inttypes.h>
@@ -22,6 +22,8 @@ void distance_begin(struct proposer *self, wire_time now)
 void distance_note(struct proposer *self, wire_replica from, wire_time took)
 {
     struct trips *trips = &self->trips[from];
+    if (from == self->self.replica || self->flow.busy_until > self->trips_since)
+        return;
     if (trips->count++ == 0 || took < trips->least)
         trips->least = took;
 }

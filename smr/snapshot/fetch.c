@@ -149,7 +149,7 @@ static struct wire_writer *wanted_image(struct smr_fetch *self)
 static wire_time patience(const struct smr_fetch *self)
 {
     wire_time once = self->bytes == 0 ? self->timing.resend : self->timing.piece;
-    return once << (self->repeats < 4 ? self->repeats : 4);
+    return wire_time_max(once << (self->repeats < 4 ? self->repeats : 4), self->slack);
 }
 
 static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
@@ -248,6 +248,7 @@ static void ask_somebody(struct smr_fetch *self, wire_time now, struct smr_out *
         return;
     }
     self->peer = peer;
+    self->slack = 0;
     ask_next(self, now, out);
 }
 
@@ -470,10 +471,14 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
     const struct wire_snapshot_body *piece = &m->snapshot;
     if (!is_awaited(self, piece->peer) || !smr_receiver_is_next(&self->at, wanted_image(self), self->from, piece)) {
         self->counters->pieces_misplaced++;
-        if (is_awaited(self, piece->peer)) /* it answers an older question, and the newest later */
+        if (is_awaited(self, piece->peer)) { /* it answers an older question, and the newest later */
+            self->slack = wire_time_min(2 * self->took, self->timing.silence);
             self->deadline = now + patience(self);
+        }
         return;
     }
+    self->took = now - self->asked;
+    self->slack = wire_time_min(self->slack, 2 * self->took);
     self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
     struct span payload = buf_span(m->payload);
     if (!smr_receiver_take(&self->at, wanted_image(self), m)) {

@@ -55,6 +55,8 @@ struct smr_fetch {
     struct smr_pace pace;       /* how long to rest after it */
     bool rests;                 /* pacing: that is settled, and counted from then on */
     unsigned repeats;           /* and how often since */
+    wire_time took;             /* from the first question for the last piece until it came */
+    wire_time slack;            /* the least patience, once a piece has come twice */
     unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
     unsigned offers;            /* bit per peer that answered a probe with a new enough snapshot, since `asked` */
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */

@@ -27,6 +27,7 @@ PROFILES = {
     "neighbours": focus("neighbour,replace,crash,crash_leader"),
     "full disks": ["--scenario", "full_disks"],
     "slow machines": ["--scenario", "slow_machine", "--protocol", "multipaxos"],
+    "bursts": ["--scenario", "burst"],
     "cut links": ["--scenario", "cut_link", "--protocol", "quepaxa"],
     "short reigns": ["--scenario", "short_reigns", "--protocol", "multipaxos"],
     "short reigns of quepaxa": ["--scenario", "short_reigns", "--protocol", "quepaxa"],

@@ -234,16 +234,14 @@ static bool is_served(struct sim *sim)
 }
 
 /* A transaction over partitions holds its locks for several round trips and commits, and all open calls may queue
- * behind each other. That counts only between far replicas, where all disks are slow, or with a small backlog:
- * then followers refuse slots even after healing, and commits wait until the leader sends them again. */
+ * behind each other. That counts only between far replicas, or where all disks are slow. */
 static wire_time answer_within(const struct sim *sim)
 {
     wire_time calls = 0;
     for (int i = 0; i < sim->client_count && sim->workload.guarded > 0 && sim->admin.partitions_max > 1; i++)
         calls += sim->clients[i].pipeline;
     const struct sim_weather *w = &sim->weather;
-    wire_time refusal = w->checkpointing.backlog_bytes != 0 ? 2 * w->timing.resend : 0;
-    return SIM_ANSWER_WITHIN + calls * (LOCKED_ROUND_TRIPS * 2 * w->distance + LOCKED_COMMITS * w->commit_min + refusal);
+    return SIM_ANSWER_WITHIN + calls * (LOCKED_ROUND_TRIPS * 2 * w->distance + LOCKED_COMMITS * w->commit_min);
 }
 
 /* A life may have more work than fits into its time. So each call is judged by its own wait. */

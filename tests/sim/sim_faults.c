@@ -670,7 +670,7 @@ static void strike(struct sim *sim)
 void sim_faults_begin(struct sim *sim)
 {
     sim->faults_end = sim_draw_time(sim, "end of faults", 5, sim->admin.changes_partitions ? 34 : 19, WIRE_SECOND);
-    if (sim_only_fault != NULL || sim->weather.slow_only)
+    if (sim_only_fault != NULL || sim->weather.slow_only || sim->weather.burst_only)
         sim->faults_end = 12 * WIRE_SECOND;
     if (sim->admin.replaces_all || sim->weather.cut_only)
         sim->faults_end = 30 * WIRE_SECOND;
@@ -681,7 +681,7 @@ void sim_faults_begin(struct sim *sim)
                        -1);
     if (sim_scene != NULL)
         sim_fault_scene_after(sim, 0);
-    if (sim->weather.slow_only || sim->weather.cut_only)
+    if (sim->weather.slow_only || sim->weather.cut_only || sim->weather.burst_only)
         schedule_fault(sim, 0, FAULT_SLOW, -1);
     if (sim->weather.replay > 0)
         schedule_fault(sim, 0, FAULT_REPLAY, -1);
@@ -777,7 +777,7 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         heal(sim);
         break;
     case FAULT_SLOW:
-        if (sim->weather.cut_only ? sim_links_look(sim) : sim_slow_look(sim))
+        if (sim->weather.burst_only ? sim_burst_look(sim) : sim->weather.cut_only ? sim_links_look(sim) : sim_slow_look(sim))
             schedule_fault(sim, 100 * WIRE_MS, FAULT_SLOW, -1);
         break;
     case FAULT_SCENE:

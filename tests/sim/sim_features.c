@@ -72,6 +72,8 @@ static const struct feature features[] = {
           "coordinators take few at a time"),
     FIELD("few_calls", weather.api_calls_max, 30, FROM_TO(4, 27),
           "replicas take few calls at a time"),
+    FIELD("costly_work", weather.work, 150, FROM_TO(100, 2000), "appliers take time for each call"),
+    FIELD("no_inquiries", weather.refuses_inquiries, 150, ON, "clients repeat their calls in full"),
     FIELD("few_answers", weather.untaken_bytes, 100, FROM_TO(8, 400),
           "appliers wait amid a batch until their answers are taken"),
     FIELD("small_backlog", weather.checkpointing.backlog_bytes, 100, FROM_TO(300, 4000),

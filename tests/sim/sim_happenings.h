@@ -42,6 +42,7 @@ struct sim_happenings {
     X(stalled_commits)                                                                             \
     X(stalled_leaders_replaced)                                                                    \
     X(low_disks)                                                                                   \
+    X(bursts)                                                                                      \
     X(lasting_cuts)                                                                                \
     X(slow_groups)                                                                                 \
     X(slow_ones_in_the_way)                                                                        \

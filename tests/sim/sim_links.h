@@ -24,5 +24,7 @@ bool sim_links_look(struct sim *sim);
  * now: by the client's clock. */
 void sim_links_note_progress(const struct sim *sim, struct sim_client *client, wire_time now,
                              struct client_out *out);
+/* Tells all servers that the client's connections have ended. */
+void sim_network_hang_up(struct sim *sim, const struct sim_client *client);
 
 #endif

@@ -183,6 +183,7 @@ static void quiet(struct sim *sim)
     sim_weather_ship_timing(sim, 0);
     w->loss = w->duplication = w->corruption = w->inproc_loss = w->replay = 0;
     w->straggle = w->stall = w->hiccups = w->buffering = w->long_saves = w->amid_join = 0;
+    w->work = 0;
     w->hunts_leaders = sim->workload.absent = false;
 }
 
@@ -280,6 +281,25 @@ static void cut_link(struct sim *sim)
     sim->weather.amid_fetch = 0;
     sim->workload.calls_min = 200;
     sim->workload.think_max = 250 * WIRE_MS;
+}
+
+/* A crowd comes and goes (sim_burst.h). Appliers are slow and tables small, so that few calls make one. */
+static void burst(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    no_faults(sim);
+    w->burst_only = true;
+    w->work = sim_draw_time(sim, "work in a burst", 4, 8, WIRE_MS);
+    w->api_calls_max = 16;
+    w->has_small_limits = false; /* else checkpoints would bind, and not the appliers */
+    w->checkpointing = smr_checkpointing_default();
+    w->amid_fetch = 0;
+    sim->client_count_max = SIM_CLIENTS_MAX;
+    sim->workload = (struct sim_workload){.key_count = SIM_KEYS_MAX,
+                                          .swaps = true,
+                                          .calls_min = 1,
+                                          .calls_more = 1,
+                                          .think_max = WIRE_MS};
 }
 
 /* Leaders die, one after the other. */
@@ -423,6 +443,7 @@ static const struct scenario {
     {"thin_links", 25, ELECTED, thin_links},
     {"cut_link", 60, 0, cut_link},
     {"hot_keys", 80, OPERATED, hot_keys},
+    {"burst", 60, 0, burst},
     {"mixture", 1000, OPERATED | MIXED, NULL},
 };
 

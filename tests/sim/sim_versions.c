@@ -228,6 +228,9 @@ bool sim_version_takes(struct sim *sim, struct sim_node *node, struct wire_messa
     if (message->type == WIRE_MESSAGE_SUBMIT && is_own && message->submit.tag == 0 &&
         is_use(message->payload))
         refuse_older_replicas(sim, node);
+    if (message->type == WIRE_MESSAGE_REQUEST && message->request.kind == WIRE_CALL_INQUIRY &&
+        (node->old || sim->weather.refuses_inquiries))
+        message->request.kind = WIRE_CALL_KINDS;
     if (!node->old)
         return true;
     if (node->is_too_old && has_slots_or_state(node, message))

@@ -47,11 +47,15 @@ struct sim_weather {
     bool deaths_only;    /* likewise: leaders die, and another one must lead soon */
     bool fills_only;     /* likewise: disks fill up, and what frees room must go on */
     bool cut_only;       /* likewise: a link stays cut, and calls must go on */
-    bool slow_only;      /* likewise: a machine is slow, and its group must route around it */
-    bool old_directories; /* an older version has made all directories of the founding */
-    bool short_own_waits; /* movers renew their copies early */
-    wire_time fault_gap;  /* between faults, on average */
-    wire_time lie_gap;    /* between lies about connections, on average; 0: there are none */
+    bool burst_only;     /* likewise: a crowd comes, and work must go on */
+    bool
+        refuses_inquiries; /* as older servers do; so clients repeat their calls, as older ones do */
+    wire_time work;        /* of an applier, for each command or read */
+    bool slow_only;        /* likewise: a machine is slow, and its group must route around it */
+    bool old_directories;  /* an older version has made all directories of the founding */
+    bool short_own_waits;  /* movers renew their copies early */
+    wire_time fault_gap;   /* between faults, on average */
+    wire_time lie_gap;     /* between lies about connections, on average; 0: there are none */
     struct smr_checkpointing checkpointing; /* how often, and how short the log's tail */
     enum smr_reads reads;                   /* how they are made current */
     bool allow_admin;                       /* replicas take orders */

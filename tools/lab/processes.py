@@ -144,3 +144,8 @@ def cpu_s(pid: int) -> float:
 def resident_bytes(pid: int) -> int:
     """Memory that a process has now."""
     return int(read(f"/proc/{pid}/statm").split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def own_bytes(pid: int) -> int:
+    """Returns a process's memory without the files that it maps."""
+    return 1024 * int(re.findall(r"^RssAnon:\s*(\d+)", read(f"/proc/{pid}/status"), re.M)[0])

@@ -402,11 +402,22 @@ static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE
                is_slow ? "too slow to be in" : "catching up to rejoin");
 }
 
+static bool replica_is_overloaded(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char wait[WORDS_BYTES];
+    struct picture_number waits = picture_figure(of->replica, "api.overload_ms");
+    waits.value *= 1000;
+    return waits.known && say(text, "%s is overloaded: calls wait up to %s for their turn",
+                              of->name, words_us(wait, waits));
+}
+
+/* Overload explains a replica's waits. */
 static bool replica_is_slow(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char wait[WORDS_BYTES], words[WORDS_BYTES];
     struct span part;
     return picture_text(of->replica, "slow.part", &part) &&
+           !picture_figure(of->replica, "api.overload_ms").known &&
            say(text, "%s is slow: it waits %s for its %s, far longer than its peers", of->name,
                words_us(wait, picture_figure(of->replica, "slow.wait_us")),
                words_safe(words, sizeof words, part));

@@ -103,6 +103,8 @@
       "check its memory and disk; then remove the folder `diverged` in its directory")             \
     X(DISK_FILLS, "disk_fills", true, replica_has_little_room,                                     \
       "delete pairs, add a partition, or give it a larger disk")                                   \
+    X(OVERLOADED, "overloaded", true, replica_is_overloaded,                                       \
+      "its clients take turns; to shorten their wait, send less or add a partition")               \
     X(SLOW, "slow", true, replica_is_slow,                                                         \
       "check its machine; if it is only far away, give all nodes --far_ms")                        \
     X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \

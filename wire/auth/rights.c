@@ -40,6 +40,7 @@ enum wire_right wire_right_of_kind(enum wire_call_kind kind)
     case WIRE_CALL_READ:
     case WIRE_CALL_LEADER:
     case WIRE_CALL_TOPOLOGY:
+    case WIRE_CALL_INQUIRY:
         return WIRE_RIGHT_READ;
     case WIRE_CALL_WRITE:
     case WIRE_CALL_OPEN:
@@ -52,6 +53,7 @@ enum wire_right wire_right_of_kind(enum wire_call_kind kind)
     case WIRE_CALL_USE:
     case WIRE_CALL_PREFER:
     case WIRE_CALL_KINDS:
+    case WIRE_CALL_RECEIPT:
         break;
     }
     return WIRE_RIGHT_NODE;

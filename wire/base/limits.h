@@ -88,6 +88,7 @@
 #define WIRE_AHEAD_SLOTS 256   /* an acceptor takes no slot further past its own chosen bar */
 #define WIRE_RING_SLOTS 1024   /* slots a candidate may have to recover; see smr/proposer/election.c */
 #define WIRE_CREDIT_BYTES (8 * 1024 * 1024) /* sent to one acceptor and not known taken; then wait */
+#define WIRE_UNSENT_BYTES_MAX (4 * (size_t)WIRE_CREDIT_BYTES) /* queued for one peer's connection; more: lost */
 #define WIRE_CACHE_BYTES (8 * 1024 * 1024) /* log entries an acceptor keeps in memory */
 /* What the log keeps behind the own checkpoint, for peers that are behind by less: at most so many slots,
  * and none while all of the log takes more than that many bytes. A replica that is further behind fetches a
@@ -107,7 +108,7 @@
  * lets the log be cut behind them. */
 #define WIRE_SPARED_BYTES (4 * 1024 * 1024)
 #define WIRE_PRESSURE_MS 3000 /* how long the API relies on the applier's report of that */
-#define WIRE_WRITE_DELAY_MS_MAX 500 /* that a write waits for its turn while checkpoints lag; longer: it is BUSY */
+#define WIRE_WRITE_DELAY_MS_MAX 500 /* between two writes while checkpoints lag */
 /* Chosen slots on their way to the applier. What it has applied is heard only between two commits, so where one takes
  * half a second no more than twice as many are applied in a second. */
 #define WIRE_FEED_SLOTS 2048
@@ -142,19 +143,24 @@
 #define WIRE_ERA_MAX ((UINT64_C(1) << (64 - WIRE_ERA_SHIFT)) - 1)
 
 /* --- the API ------------------------------------------------------------------------------------ */
-#define WIRE_API_CALLS_MAX 8192 /* calls a replica works on; more: BUSY */
-/* Beside them: calls over several partitions and parts of them. On those others wait, so they need places of their own;
- * more: BUSY. */
+#define WIRE_LARGE_BYTES (64ul * 1024) /* a body or an answer of this size is large */
+/* Of the calls that a replica works on (smr/api/load.h). Further calls wait in its queue. */
+#define WIRE_API_CALLS_MAX 8192
+/* Beside them: calls over several partitions and parts of them. On those others wait, so they need places of their own. */
 #define WIRE_API_DEALS_MAX 1536
-#define WIRE_API_BYTES_MAX (32 * 1024 * 1024) /* their bytes; more: BUSY */
-#define WIRE_API_WAITING_MAX 1024 /* calls that wait for the next leader, within the same bytes; more: NOT_LEADER */
-#define WIRE_API_ANSWER_BYTES_MAX (128 * 1024 * 1024) /* of their answers, as far as those of late tell; more: BUSY */
+#define WIRE_API_CONDUCTED_MAX 512 /* of these, the calls that it coordinates */
+#define WIRE_API_BYTES_MAX (32 * 1024 * 1024) /* bodies of one class; as many may be queued */
+#define WIRE_API_WORK_BYTES (32 * 1024 * 1024) /* cost of one class */
+#define WIRE_API_ANSWER_BYTES_MAX (128 * 1024 * 1024) /* their answers, as far as those of late tell */
+#define WIRE_FORWARDED_BYTES (3 * 1024 * 1024) /* large answers on their way to followers */
+#define WIRE_API_QUEUE_BYTES_MAX (80 * 1024 * 1024) /* that queue; more: it keeps no bodies, and at last says BUSY */
+#define WIRE_API_WAITING_MAX 1024 /* calls that wait for the next leader, within WIRE_API_BYTES_MAX; more: NOT_LEADER */
 #define WIRE_UNTAKEN_BYTES (16 * 1024 * 1024) /* answers that the API has not taken yet; then the applier waits */
 /* Of clients' connections (actors/net/door.h). */
 #define WIRE_GREETING_TIME (5 * WIRE_SECOND) /* a client that greets no faster is closed */
 #define WIRE_UNREAD_CLIENT_BYTES (1024 * 1024) /* answers that a client has not read; more: it is not listened to */
 #define WIRE_UNREAD_TIME (10 * WIRE_SECOND) /* ... and closed when it has read nothing for so long */
-#define WIRE_KEPT_BYTES_MAX (80 * 1024 * 1024) /* unread answers and unfinished messages of all clients; more: the one with most of them is closed */
+#define WIRE_KEPT_BYTES_MAX (128 * 1024 * 1024) /* unread answers and unfinished messages of all clients (actors/net/door_memory.h) */
 #define WIRE_KEPT_FILES 64 /* descriptors, or a quarter of all, that clients leave to replicas; more clients ... */
 #define WIRE_BRIEF_CLIENTS_MAX 16 /* ... than fit beside them take turns: so many at a time, ... */
 #define WIRE_BRIEF_TIME (100 * WIRE_MS) /* ... each until it says nothing for so long, and another one comes */

@@ -20,6 +20,7 @@
 #define MADKV_WIRE_MESSAGE_H
 
 #include "wire/base/buf.h"
+#include "wire/log/call.h"
 #include "wire/log/electorate.h"
 #include "wire/base/error.h"
 #include "wire/base/limits.h"
@@ -229,9 +230,10 @@ struct wire_client {
 #define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
 /* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
  * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers
- * so far, this one's included. until: as in READ_AT. wants_trim: the session table needs the feature TRIM. Payload: the machine's answer. */
+ * so far, this one's included. until: as in READ_AT. wants_trim: the session table needs the feature TRIM.
+ * scanned: its part of smr_summary.scanned_bytes. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
-    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(flag, wants_trim)
+    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(flag, wants_trim) F(u64, scanned)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
 /* From the API: let this watch wait until it has something to tell (smr/api/api_watch.c). It takes the place of an earlier
@@ -263,9 +265,9 @@ struct wire_client {
 /* Proposer to API: there is no lease in this ballot any more, for good. And back: so I know, and use none. */
 #define WIRE_LEASE_OVER_FIELDS(F) F(ballot, ballot)
 /* --- API <-> conductor: calls that concern several groups (smr/api/api_conduct.c) ------------------------ */
-/* See to this call. reads: it changes nothing. again: the client has sent the call of that tag again, so it still waits.
- * connection: a hash of the client's. Payload: the client's body. */
-#define WIRE_CONDUCT_FIELDS(F) F(u64, tag) F(flag, reads) F(flag, again) F(u64, connection)
+/* See to this call. reads: it changes nothing. again: the client still waits for the call of that tag.
+ * Payload: the client's body, unless it is `again`. */
+#define WIRE_CONDUCT_FIELDS(F) F(u64, tag) F(flag, reads) F(flag, again)
 /* order: have the payload ordered as that call (0: for nobody), and tell what came of it. Else answer the call so. */
 #define WIRE_CONDUCTED_FIELDS(F) F(u64, tag) F(flag, order) F(u8, status)
 /* What came of it. IN_DOUBT: it may yet be applied; OK: it was; any other status: it changed nothing. repeated: the
@@ -285,7 +287,8 @@ struct wire_client {
 #define WIRE_REQUEST_FIELDS(F) F(u64, tag) F(u8, kind) F(u64, session) F(u64, number) F(u64, lowest)
 /* status: enum wire_status. leader, ballot: where to try next if the status asks for it. session: of
  * an OPEN; of a READ, 1: all replicas of the group answer reads; of a READ that is refused with NOT_LEADER, 1: only the
- * leader can answer this one now. Payload: the machine's answer. */
+ * leader can answer this one now; of BUSY, 1: the call was dropped from a queue, so a write should be announced next
+ * (wire/log/inquiry.h). Payload: the machine's answer. */
 #define WIRE_REPLY_FIELDS(F)                                                                       \
     F(u64, tag) F(u8, status) F(replica, leader) F(ballot, ballot) F(u64, session)
 /* --- seeing inside -------------------------------------------------------------------------------- */
@@ -482,8 +485,9 @@ struct wire_client {
 #define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
 /* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
  * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From the own
- * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From a peer: what its proposer said
- * last; and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
+ * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From the own API, commit: 1
+ * while it is overloaded. From a peer: what its proposer said last;
+ * and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
 /* To the own proposer: the group is not idle. reason: enum smr_lag_reason. */
 #define WIRE_MEASURE_FIELDS(F) F(u8, reason)
@@ -657,63 +661,6 @@ enum wire_soundness {
     WIRE_SOUNDNESS_RESUMING, /* likewise, and it catches up to vote again */
     WIRE_SOUNDNESS_DIVERGED, /* its data differ from those of a majority */
     WIRE_SOUNDNESSES
-};
-
-/* What a client asks of an API (REQUEST.kind). */
-enum wire_call_kind {
-    WIRE_CALL_WRITE, /* a command under (session, number): applied at most once */
-    WIRE_CALL_READ,  /* a query; no session */
-    WIRE_CALL_OPEN,  /* open a session */
-    WIRE_CALL_CLOSE, /* close the session; with session 0 it is the empty command, which changes nothing */
-    WIRE_CALL_PLAIN, /* a command that may be applied twice without harm; no session */
-    WIRE_CALL_USE,   /* in batches only: from here on the group uses the features that `number` names */
-    /* Of backups (smr/applier/pause.h), with the feature BACKUP and without a body. `session` is the id of the pause. In the
-     * answer `session` is the slot where it began; 0: there is no such pause. */
-    WIRE_CALL_PAUSE,  /* begin it; `number`: the replica that is to keep the state of that slot */
-    WIRE_CALL_RESUME, /* end it; `number`: the slot where it began */
-    /* In batches only, with the feature PREFER: the replica `number` - 1 is to lead whenever it can; 0: any may. */
-    WIRE_CALL_PREFER,
-    WIRE_CALL_KINDS,
-    /* Never ordered: who leads? The head of every REPLY says it, so programs that do not know this kind answer it,
-     * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than `number` (its round)
-     * and `lowest` (its replica), but within a second. No body. */
-    WIRE_CALL_LEADER = 128,
-    /* Never ordered: any server answers at once with a summary of its topology (wire/cluster/topology.h). One that has
-     * none, or does not know this kind, says MALFORMED. `session` of the answer is 1 if its sender leads a group
-     * that serves. No body. */
-    WIRE_CALL_TOPOLOGY
-};
-
-/* Marks that a client may add to a kind, if the group runs QuePaxa (client/core/core_hedge.c). */
-enum {
-    WIRE_CALL_HEDGED = 64, /* a follower serves the call if the leader does not answer it */
-    WIRE_CALL_URGENT = 32, /* beside HEDGED: a follower proposes the call although it reaches the leader */
-};
-
-/* Marks of a detour (client/core/path.h). Programs up to commit 744dade refuse such a kind as MALFORMED. */
-enum {
-    WIRE_CALL_FORWARDED = 16,   /* on a kind: a follower passes the call on to its leader; any other replica refuses it */
-    WIRE_REPLY_FORWARDED = 128, /* on the status of a REPLY: it is that leader's answer */
-};
-
-/* What became of a call (REPLY, RESULT and REFUSED). */
-#define WIRE_STATUSES(X)                                                                           \
-    X(OK, "done")                                                                                  \
-    X(NOT_LEADER, "not the leader; not proposed")                                                  \
-    X(BUSY, "overloaded; not proposed")                                                            \
-    X(FULL, "no room on the disk; not proposed")                                                   \
-    X(IN_DOUBT, "leadership was lost after it was proposed; ask again under the same number")      \
-    X(GONE, "the session is not known; not applied now")                                           \
-    X(STALE, "a call with this number was answered before")                                        \
-    X(MALFORMED, "not a call of this service; not proposed")                                       \
-    X(WRONG_GROUP, "not the group of that key; not applied")                                       \
-    X(DENIED, "the client's key lacks the right; not proposed")
-
-enum wire_status {
-#define X(name, text) WIRE_STATUS_##name,
-    WIRE_STATUSES(X)
-#undef X
-    WIRE_STATUS_COUNT
 };
 
 /* Why a leadership ended (LEADERSHIP). */

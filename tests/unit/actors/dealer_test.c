@@ -190,8 +190,8 @@ TEST(test_dealer_refuses_messages_while_its_peer_reads_none)
     connect_dealer(0, NULL, identity.size);
     talk(0, 1);
     for (; say(&dealer_channel, dealers[0], bytes); taken += bytes)
-        ck_assert_uint_le(taken, DEALER_UNSENT_BYTES_MAX);
-    ck_assert_uint_ge(taken, DEALER_UNSENT_BYTES_MAX);
+        ck_assert_uint_le(taken, WIRE_UNSENT_BYTES_MAX);
+    ck_assert_uint_ge(taken, WIRE_UNSENT_BYTES_MAX);
     while (heard_bytes[DEALERS] < 1 + taken)
         serve();
     talk(0, 1);

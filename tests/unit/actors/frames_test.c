@@ -4,6 +4,7 @@
 #include <zmq.h>
 
 #include "actors/net/frames.h"
+#include "actors/net/unsent.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/test.h"
 
@@ -358,4 +359,22 @@ TEST(test_frames_pass_an_image_larger_than_any_frame_between_actors)
     wire_message_clear(&got);
     wire_message_clear(&message);
     frames_inbox_free(&inbox);
+}
+
+TEST(test_unsent_payloads_are_bounded_in_bytes_and_may_outlive_their_route)
+{
+    enum { SIZE = WIRE_VALUE_BYTES_MAX, FITTING = WIRE_UNSENT_BYTES_MAX / SIZE };
+    struct unsent *unsent = NULL;
+    uint8_t *fill;
+    struct buf *payload = buf_new(SIZE, &fill), *held[FITTING];
+    for (int i = 0; i < FITTING; i++)
+        ck_assert_ptr_nonnull(held[i] = unsent_wrap(&unsent, payload));
+    ck_assert_ptr_null(unsent_wrap(&unsent, payload));
+    buf_unref(&held[0]);
+    ck_assert_ptr_nonnull(held[0] = unsent_wrap(&unsent, payload));
+    unsent_free(&unsent);
+    for (int i = 0; i < FITTING; i++)
+        buf_unref(&held[i]);
+    ck_assert_uint_eq(atomic_load(&payload->refs), 1);
+    buf_unref(&payload);
 }

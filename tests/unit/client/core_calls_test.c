@@ -158,6 +158,8 @@ TEST_LOOP(test_waiting_writes_hold_up_no_later_one, 0, 2)
     world_pass(world, _i * 50 * WIRE_MS);
     world_give_session(world, 0, 10);
     answer_put(world, sent_in(world, WIRE_CALL_WRITE, 10), WIRE_SESSION_WINDOW + 1);
+    world_pass(world, CLIENT_TRY_TIMEOUT / 2);
+    world_tell_state(world, WIRE_CALL_MISSING);
     world_until_send(world);
     for (int i = 0; i < waiting; i++) {
         sents[i] = sent_in(world, WIRE_CALL_WRITE, 9);
@@ -206,7 +208,9 @@ TEST(test_repeats_of_a_waiting_write_delay_no_other_call)
         sent_in(world, WIRE_CALL_WRITE, 9);
         put_numbered(world, i);
         answer_put(world, sent_in(world, WIRE_CALL_WRITE, 9), i + 1);
-        world_pass(world, CLIENT_TRY_TIMEOUT);
+        world_pass(world, CLIENT_TRY_TIMEOUT / 2);
+        world_tell_state(world, WIRE_CALL_MISSING);
+        world_pass(world, CLIENT_TRY_TIMEOUT / 2);
     }
     world_forget(world);
     world_free(world);

@@ -146,7 +146,10 @@ TEST(test_core_repeats_no_value_that_is_still_leaving)
                                   &world->out);
         world_pass(world, CLIENT_ASK_AFTER);
     }
-    world_expect_nothing(world);
-    world_until_send(world);
+    ck_assert_uint_eq(client_core_counters(world->core)->timeouts, 0);
+    world_pass(world, CLIENT_TRY_TIMEOUT);
+    world_tell_state(world,
+                     WIRE_CALL_MISSING); /* the next replica does not queue the announced write */
+    ck_assert_uint_eq(world->send_count, 1);
     world_forget(world);
 }

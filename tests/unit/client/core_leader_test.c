@@ -133,6 +133,8 @@ TEST_LOOP(test_core_stays_with_a_leader_that_has_no_successor, 0, 4)
     world_name_leader(world, answers[_i].leader, answers[_i].round);
     world_expect_nothing(world);
     sent_free(&sent);
+    world_pass(world, CLIENT_TRY_TIMEOUT / 2);
+    world_tell_state(world, WIRE_CALL_MISSING);
     world_until_send(world);
     sent = world_sent_kind(world, WIRE_CALL_WRITE, 0);
     /* Nobody has to see the call who would only name the leader again. */

@@ -35,6 +35,7 @@ void world_free(struct world *world)
     world_expect_nothing(world);
     client_core_destroy(&world->core);
     client_out_free(&world->out);
+    sent_free(&world->inquiry);
     free(world->sends);
     free(world->dones);
     free(world);
@@ -67,6 +68,10 @@ void world_carry_out(struct world *world)
         } else if (effect->kind == CLIENT_SEND && effect->message.request.tag == REQUEST_PING_TAG) {
             world->ping = (struct sent){effect->to, effect->message};
             world->ping.message.payload = NULL;
+        } else if (effect->kind == CLIENT_SEND && request_tag_is_inquiry(effect->message.request.tag)) {
+            sent_free(&world->inquiry);
+            world->inquiry = (struct sent){effect->to, effect->message};
+            effect->message.payload = NULL;
         } else if (effect->kind == CLIENT_SEND && effect->message.request.kind == WIRE_CALL_LEADER) {
             ck_assert_uint_eq(effect->message.payload->size, 0);
             world->questions++;
@@ -230,6 +235,17 @@ void world_reply_bytes(struct world *world, const struct sent *sent, struct span
     struct wire_message reply = reply_to(sent, WIRE_STATUS_OK);
     reply.payload = buf_copy(bytes);
     deliver(world, sent, &reply);
+}
+
+void world_tell_state(struct world *world, enum wire_call_state state)
+{
+    struct wire_reader in = wire_reader_of(buf_span(world->inquiry.message.payload));
+    struct wire_writer states = {0};
+    for (struct wire_inquiry call; wire_inquiry_next(&in, &call);)
+        wire_inquiry_add_state(call.tag, state, &states);
+    ck_assert_uint_gt(states.size, 0);
+    world_reply_bytes(world, &world->inquiry, wire_writer_span(&states));
+    wire_writer_free(&states);
 }
 
 void world_reply_value(struct world *world, const struct sent *sent, enum wire_kv_op op,

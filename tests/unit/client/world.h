@@ -6,6 +6,7 @@
 #include <check.h>
 
 #include "client/core/core.h"
+#include "wire/log/inquiry.h"
 
 #define WORLD_CLUSTER 77u
 
@@ -28,6 +29,7 @@ struct world {
     uint32_t refreshes;        /* questions for the topology, so far */
     struct sent refresh;       /* the last of them; its payload is not kept */
     struct sent ping;          /* the last ping; its payload is not kept */
+    struct sent inquiry;       /* the last inquiry; owned */
     bool ignores_refreshes;    /* else the world answers each at once: nothing has changed */
     struct sent *sends;        /* not looked at yet, oldest first */
     size_t send_count;         /* how many */
@@ -68,6 +70,8 @@ void world_reply(struct world *world, const struct sent *sent, enum wire_status 
 void world_hint(struct world *world, const struct sent *sent, wire_replica leader, uint64_t round);
 /* Answers the last question who leads. */
 void world_name_leader(struct world *world, wire_replica leader, uint64_t round);
+/* Answers the last inquiry with that state for all its calls. */
+void world_tell_state(struct world *world, enum wire_call_state state);
 void world_reply_bytes(struct world *world, const struct sent *sent, struct span bytes);
 /* OK with an answer to that operation; value NULL: not found. */
 void world_reply_value(struct world *world, const struct sent *sent, enum wire_kv_op op,

@@ -617,6 +617,19 @@ TEST(test_slow_replica_is_named_with_its_slow_part)
     wire_writer_free(&out);
 }
 
+TEST(test_overloaded_replica_is_named_without_advice_about_its_distance)
+{
+    struct wire_writer out = {0};
+    wire_figure_text(&canned.answers[S02].figures, "slow.part", "network");
+    wire_figure_number(&canned.answers[S02].figures, "api.overload_ms", 830);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert(picture->healthy && picture->notice_count == 1);
+    render_text(picture, false, NULL, &out);
+    assert_has(&out, "\ns0.2 is overloaded: calls wait up to 830 ms for their turn\n");
+    picture_free(&picture);
+    wire_writer_free(&out);
+}
+
 TEST_LOOP(test_lists_may_differ_while_a_new_one_is_copied, 0, 2)
 {
     miss_list();

@@ -3,6 +3,7 @@
 #include "server/machine/kv_turn.h"
 #include "tests/unit/server/conductor_stand.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/inquiry.h"
 
 TEST_CASE("conductor", "conductor", .teardown = teardown);
 
@@ -205,9 +206,10 @@ struct locked {
     struct wire_message queue[QUEUE_MAX]; /* patient TRYs that wait */
     size_t queue_count;                   /* how many */
     int calls[WIRE_KV_OPS];               /* sends, by op */
-    int begins;                           /* of reigns */
-    int busy;                             /* answers to clients ... */
-    uint64_t busy_tag;                    /* ... and the call of the last one */
+    enum wire_call_state state; /* it says so of all calls; a silent one never says MISSING */
+    int begins;                 /* of reigns */
+    int busy;                   /* answers to clients ... */
+    uint64_t busy_tag;          /* ... and the call of the last one */
 };
 
 static struct wire_kv_call call_of(const struct wire_message *request)
@@ -270,6 +272,17 @@ static void answer_read(const struct wire_message *m, enum wire_kv_op op)
     wire_writer_free(&answer);
 }
 
+static void answer_inquiry(const struct locked *self, const struct wire_message *m)
+{
+    struct wire_reader in = wire_reader_of(buf_span(m->payload));
+    struct wire_writer states = {0};
+    for (struct wire_inquiry call; wire_inquiry_next(&in, &call);)
+        wire_inquiry_add_state(call.tag, self->state, &states);
+    if (!self->is_silent || self->state != WIRE_CALL_MISSING || m->sender.group != 1)
+        reply(m, WIRE_STATUS_OK, 0, wire_writer_span(&states));
+    wire_writer_free(&states);
+}
+
 static void take(struct locked *self, const struct wire_message *m)
 {
     if (m->type == WIRE_MESSAGE_CONDUCTED && m->conducted.tag == 0) {
@@ -280,6 +293,10 @@ static void take(struct locked *self, const struct wire_message *m)
         ck_assert(!m->conducted.order && m->conducted.status == WIRE_STATUS_BUSY);
         self->busy++;
         self->busy_tag = m->conducted.tag;
+        return;
+    }
+    if (m->request.kind == WIRE_CALL_INQUIRY) {
+        answer_inquiry(self, m);
         return;
     }
     enum wire_kv_op op = wire_kv_op_of(buf_span(m->payload));
@@ -307,13 +324,12 @@ static void live(struct locked *self, wire_time time)
     }
 }
 
-/* As a client without an answer does. The API takes a repeated read for another call. */
+/* As a client without an answer does. */
 static void repeat_for(struct locked *self, bool reads, int seconds)
 {
     for (int i = 1; i <= seconds; i++) {
         live(self, CLIENT_TRY_TIMEOUT);
-        conduct_as((struct wire_conduct_body){
-            .tag = reads ? CALL + (uint64_t)i : CALL, .reads = reads, .again = !reads});
+        conduct_as((struct wire_conduct_body){.tag = CALL, .reads = reads, .again = true});
     }
 }
 
@@ -327,10 +343,10 @@ TEST_LOOP(test_transaction_leaves_the_lock_queue_when_its_client_is_gone, 0, 2)
     live(&locked, WIRE_SECOND);
     uint64_t first = locked.queue[0].request.number;
     repeat_for(&locked, reads, 12);
-    ck_assert(locked.queue_count >= 1 && locked.queue_count <= (reads ? 5 : 1));
+    ck_assert(locked.queue_count == 1);
     ck_assert_uint_eq(locked.queue[0].request.number, first);
     live(&locked, 4 * WIRE_SECOND);
-    ck_assert_int_eq(locked.busy, reads ? 13 : 1);
+    ck_assert_int_eq(locked.busy, 1);
     ck_assert(locked.queue_count == 0 && conductor_open(conductor) == 0);
     ck_assert_int_eq(locked.begins, 1); /* so no other transaction was disturbed */
 }
@@ -341,7 +357,7 @@ TEST(test_read_of_another_client_keeps_no_transaction_in_the_lock_queue)
     begin();
     conduct(CALL, true);
     live(&locked, 2 * WIRE_SECOND);
-    conduct_as((struct wire_conduct_body){.tag = CALL + 1, .reads = true, .connection = 1});
+    conduct_as((struct wire_conduct_body){.tag = CALL + 1, .reads = true});
     live(&locked, 2 * WIRE_SECOND);
     ck_assert(locked.busy == 1 && locked.busy_tag == CALL);
 }
@@ -417,6 +433,16 @@ TEST(test_transaction_leaves_the_queue_at_home_when_its_next_partition_is_silent
         live(&locked, 1500 * WIRE_MS);
     }
     ck_assert_int_eq(locked.busy, 3);
+}
+
+TEST_LOOP(test_transaction_waits_for_a_busy_partition_but_not_for_a_stuck_one, 0, 2)
+{
+    struct locked locked = {.is_silent = true,
+                            .state = _i == 0 ? WIRE_CALL_QUEUED : WIRE_CALL_PENDING};
+    begin_deal();
+    repeat_for(&locked, false, 10);
+    ck_assert_int_eq(locked.busy, _i);
+    ck_assert_int_eq(locked.calls[WIRE_KV_TRY], 0); /* after the first one */
 }
 
 TEST(test_no_transaction_begins_while_its_partition_is_silent)

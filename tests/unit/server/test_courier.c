@@ -45,7 +45,7 @@ static void ask(uint64_t number)
 static void pass(wire_time time)
 {
     for (wire_time until = now + time; courier.ops->deadline(courier.self) <= until;) {
-        now = courier.ops->deadline(courier.self);
+        now = wire_time_max(now, courier.ops->deadline(courier.self));
         courier.ops->wake(courier.self, now, &out);
     }
 }

@@ -146,8 +146,8 @@ TEST(test_figures_tell_when_the_managers_fall_silent)
     start();
     give((struct answer){.cluster = CLUSTER, .partitions = 2});
     ck_assert_int_eq(figure("topology.managers_reachable"), 1);
-    for (wire_time until = now + 7 * WIRE_SECOND; now < until;)
-        await_question();
+    for (wire_time until = now + 7 * WIRE_SECOND; now < until; now += 100 * WIRE_MS)
+        conductor.ops->wake(conductor.self, now, &out);
     ck_assert_int_eq(figure("topology.managers_reachable"), 0);
     ck_assert_int_ge(figure("topology.age_ms"), 7000);
 }

@@ -587,7 +587,7 @@ TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
     submitted();
 }
 
-/* Reads pass them. A write whose turn would come too late is refused, and none waits once the gap has ended. */
+/* Reads pass them. None waits once the gap has ended. */
 TEST(test_api_spaces_writes_out_while_checkpoints_lag)
 {
     const wire_time gap = WIRE_WRITE_DELAY_MS_MAX * WIRE_MS / 2;
@@ -598,8 +598,6 @@ TEST(test_api_spaces_writes_out_while_checkpoints_lag)
     ask(WIRE_CALL_WRITE, 2, "w");
     ask(WIRE_CALL_WRITE, 3, "w");
     stand_nothing(stand);
-    ask(WIRE_CALL_WRITE, 4, "w");
-    assert_reply(4, WIRE_STATUS_BUSY);
     ask(WIRE_CALL_READ, 5, "q");
     read_handed_on();
     stand_pass(stand, gap - 1);
@@ -608,6 +606,7 @@ TEST(test_api_spaces_writes_out_while_checkpoints_lag)
     submitted();
     stand_nothing(stand);
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.gap = 0}));
+    stand_settle(stand);
     submitted();
     ck_assert_uint_eq(counters()->writes_slowed, 2);
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.gap = (uint64_t)gap}));

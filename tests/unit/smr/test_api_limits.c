@@ -30,13 +30,6 @@ static uint64_t read_handed_on(void)
     return stand_sent(stand, WIRE_MESSAGE_READ, WIRE_ROLE_PROPOSER, 0)->read.tag;
 }
 
-static void assert_busy(uint64_t tag)
-{
-    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
-    ck_assert_uint_eq(m->reply.tag, tag);
-    ck_assert_uint_eq(m->reply.status, WIRE_STATUS_BUSY);
-}
-
 static void answer_with(uint64_t tag, size_t size)
 {
     uint8_t *fill;
@@ -49,7 +42,7 @@ static void answer_with(uint64_t tag, size_t size)
 
 TEST_CASE("api_limits", "api_limits", .setup = setup, .teardown = teardown_stand);
 
-TEST(test_api_is_busy_when_it_works_on_too_many_calls)
+TEST(test_api_queues_calls_when_it_works_on_too_many_calls)
 {
     uint64_t last = 0;
     for (uint64_t i = 0; i < WIRE_API_CALLS_MAX; i++) {
@@ -57,48 +50,39 @@ TEST(test_api_is_busy_when_it_works_on_too_many_calls)
         last = read_handed_on();
     }
     ask(9999);
-    assert_busy(9999);
     stand_nothing(stand);
     answer_with(last, 0);
-    ask(10000);
+    stand_settle(stand);
     read_handed_on();
     stand_nothing(stand);
 }
 
-/* How many calls it takes at a time; all of them are answered with so many bytes. */
-static size_t calls_taken(size_t answer_bytes)
-{
-    static uint64_t tags[WIRE_API_CALLS_MAX];
-    size_t count = 0;
-    for (bool busy = false; !busy && count < WIRE_API_CALLS_MAX;) {
-        ask(count);
-        busy = stand_count(stand, WIRE_MESSAGE_REPLY) > 0;
-        if (!busy)
-            tags[count++] = read_handed_on();
-        stand_forget(stand);
-    }
-    for (size_t i = 0; i < count; i++)
-        answer_with(tags[i], answer_bytes);
-    return count;
-}
-
-TEST(test_api_is_busy_when_answers_are_too_large_for_many_calls)
+/* The calls of a new client may have such answers, too. */
+TEST_LOOP(test_api_queues_calls_when_answers_are_too_large_for_many_calls, 0, 2)
 {
     const size_t large = (size_t)WIRE_VALUE_BYTES_MAX,
-                 fitting = (size_t)WIRE_API_ANSWER_BYTES_MAX / large;
-    ck_assert_uint_eq(calls_taken(100), WIRE_API_CALLS_MAX);
+                 fitting =
+                     (_i == 0 ? (size_t)WIRE_API_WORK_BYTES : (size_t)WIRE_API_ANSWER_BYTES_MAX) /
+                     large;
     for (uint64_t i = 0; i < 40; i++) {
         ask(i);
         answer_with(read_handed_on(), large);
     }
-    size_t count = calls_taken(100);
-    ck_assert_uint_ge(count, fitting);
-    ck_assert_uint_le(count, fitting * 11 / 10);
-    while (count < WIRE_API_CALLS_MAX) { /* more and more, once they are small again */
-        size_t before = count;
-        count = calls_taken(100);
-        ck_assert_uint_gt(count, before);
+    ask(0);
+    uint64_t tag = read_handed_on();
+    for (uint64_t i = 1; i < 1000; i++) {
+        struct wire_message m = FROM_CLIENT(text_buf("q"), .tag = i, .kind = WIRE_CALL_READ);
+        m.client.bytes[0] += (uint8_t)_i;
+        stand_feed(stand, m);
     }
+    ck_assert_uint_ge(smr_api_open_calls(stand->role), fitting);
+    ck_assert_uint_le(smr_api_open_calls(stand->role), fitting * 11 / 10);
+    for (int i = 0; i < 300 && stand_figure(stand, "api.queued_calls") > 0; i++) {
+        answer_with(tag, 100); /* more and more begin, once answers are small again */
+        stand_settle(stand);
+        tag = read_handed_on();
+    }
+    ck_assert_uint_eq(stand_figure(stand, "api.queued_calls"), 0);
 }
 
 /* The API hears that so many bytes of answers were given in all, and says so many times that it
@@ -122,23 +106,20 @@ TEST(test_api_says_now_and_then_that_it_took_answers_to_reads)
     assert_taken(5 * step, 1);
 }
 
-TEST(test_api_is_busy_when_it_works_on_too_many_bytes)
+TEST(test_api_queues_calls_when_it_works_on_too_many_bytes)
 {
     const uint64_t most = (uint64_t)WIRE_API_BYTES_MAX;
     uint8_t *fill;
     struct buf *large = buf_new((size_t)WIRE_VALUE_BYTES_MAX, &fill);
     memset(fill, 'q', large->size);
-    uint64_t last = 0;
-    for (uint64_t i = 0; i < most / large->size + 1; i++) {
+    for (uint64_t i = 0; i < most / large->size + 1; i++)
         ask_with(i, buf_ref(large));
-        if (i < most / large->size)
-            last = read_handed_on();
-        else
-            assert_busy(i);
-    }
+    uint64_t first = read_handed_on();
+    ck_assert_uint_eq(stand_figure(stand, "api.open_bytes"), most / 2);
+    stand_pass(stand, 4 * WIRE_SECOND); /* they seem to wait for locks */
     ck_assert_uint_eq(stand_figure(stand, "api.open_bytes"), most);
-    answer_with(last, 0);
-    ask(500);
+    answer_with(first, 0);
+    stand_settle(stand);
     read_handed_on();
     buf_unref(&large);
 }

@@ -29,6 +29,7 @@ static struct smr_traits describe(struct span body)
     struct smr_traits traits = counting_machine_describe(body);
     traits.frees_room = traits.copies = body.size > 1 && body.data[1] == 'c';
     traits.weight = traits.copies ? WEIGHT : 0;
+    traits.scan_weight = body.size > 1 && body.data[1] == 's' ? WEIGHT : 0;
     return traits;
 }
 
@@ -120,6 +121,55 @@ TEST(test_batch_waits_until_the_api_takes_its_large_answers)
         ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.tag, tag);
     ck_assert_uint_eq(smr_applier_applied(stand->role), 3);
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), COMMANDS + 1);
+}
+
+static struct smr_summary (*summarize_plainly)(const void *self);
+static uint64_t scanned_bytes;
+
+static struct smr_summary summarize_scans(const void *self)
+{
+    struct smr_summary summary = summarize_plainly(self);
+    summary.scanned_bytes = scanned_bytes;
+    return summary;
+}
+
+/* "qs" reads much, and returns nothing. */
+static enum wire_status scan(void *self, uint64_t time_ms, struct span body,
+                             struct wire_writer *answer)
+{
+    (void)self, (void)time_ms, (void)answer;
+    scanned_bytes += describe(body).scan_weight;
+    return WIRE_STATUS_OK;
+}
+
+static enum wire_status apply_scan(void *self, const struct smr_moment *moment, struct span body,
+                                   struct wire_writer *answer)
+{
+    return scan(self, moment->log_time_ms, body, answer);
+}
+
+TEST_LOOP(test_applier_takes_other_messages_between_two_long_scans, 0, 2)
+{
+    summarize_plainly = ops.summarize;
+    scanned_bytes = 0;
+    ops.summarize = summarize_scans;
+    ops.query = scan;
+    ops.apply = apply_scan;
+    stand_forget(stand);
+    for (uint64_t tag = 1; tag <= 3 && _i == 0; tag++)
+        stand_feed(stand,
+                   FROM(API, 0, READ_AT, .read_at = {.tag = tag}, .payload = text_buf("qs")));
+    if (_i == 1)
+        feed(2, write_of("ws"), 3);
+    stand_feed(stand, FROM(API, 0, READ_AT, .read_at = {.tag = 9}, .payload = text_buf("q")));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.scanned, WEIGHT);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.tag, 9);
+    for (uint64_t tag = 2; tag <= 3; tag++) {
+        ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), 0);
+        ck_assert_int_le(stand->role.ops->deadline(stand->role.self), stand->now);
+        stand->role.ops->wake(stand->role.self, stand->now, &stand->out);
+        ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.tag, tag);
+    }
 }
 
 TEST(test_open_batch_gets_into_no_checkpoint_and_no_digest)
@@ -323,8 +373,11 @@ TEST(test_large_answers_limit_conducted_calls_but_leave_room_for_their_parts)
     for (int i = 0; i < 500; i++)
         stand_feed(api, FROM_CLIENT(text_buf("qq"), .kind = WIRE_CALL_READ));
     ck_assert_uint_eq(smr_api_open_calls(api->role), 500);
-    for (int i = 0; i < 8; i++)
-        stand_feed(api, FROM(APPLIER, 0, RESULT, .payload = buf_new(COUNTING_LARGE_BYTES, &fill)));
+    stand_forget(api);
+    stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));
+    const uint64_t tag = stand_find(api, WIRE_MESSAGE_READ)->read.tag;
+    stand_feed(api, FROM(APPLIER, 0, RESULT, .result = {.tag = tag},
+                         .payload = buf_new(COUNTING_LARGE_BYTES, &fill)));
     stand_feed(api, FROM_CLIENT(text_buf("qq"), .kind = WIRE_CALL_READ));
     ck_assert_uint_eq(smr_api_open_calls(api->role), 500);
     stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));

@@ -51,7 +51,7 @@ TEST(test_events_forget_the_oldest_and_keep_their_numbers)
     for (int i = 0; i < SMR_EVENTS_KEPT; i++) {
         char name[32];
         snprintf(name, sizeof name, "event.x.%d", 2 * SMR_EVENTS_KEPT + 1 + i);
-        assert_figure(&in, name, "0 refusal refuses calls: 1 are open");
+        assert_figure(&in, name, "0 refusal is overloaded: 1 calls wait");
     }
     ck_assert(!wire_figure_next(&in, &figure) && !in.bad);
     wire_writer_free(&out);

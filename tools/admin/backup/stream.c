@@ -8,7 +8,7 @@
 #include "wire/base/figures.h"
 #include "wire/cli/say.h"
 
-#define ASK_AGAIN (1 * WIRE_SECOND)       /* then an unanswered request is repeated */
+#define ASK_AGAIN (1 * WIRE_SECOND)       /* the giver needs less to make a piece */
 #define SILENCE (10 * WIRE_SECOND)        /* then the giver counts as gone */
 #define SAVE_PATIENCE (120 * WIRE_SECOND) /* for the giver's checkpoint to become durable */
 #define LOOK_EVERY (250 * WIRE_MS)        /* between two STATUS requests */
@@ -135,6 +135,16 @@ static void take_denial(struct stream *self, wire_time now,
     self->ask_at = now + LOOK_AGAIN;
 }
 
+/* The giver answers in order, however slow the line is. So a request is lost only if a STATUS that was
+ * asked for long after it has come first. */
+static void note_lost_request(struct stream *self)
+{
+    if (self->looked_at - self->asked_at > ASK_AGAIN)
+        self->asked_at = 0;
+    self->look_at = self->looked_at + LOOK_EVERY;
+    self->looked_at = 0;
+}
+
 static void take(struct stream *self, const struct wire_message *m, wire_time *next_at,
                  uint64_t rate)
 {
@@ -152,6 +162,7 @@ static void take(struct stream *self, const struct wire_message *m, wire_time *n
                m->snapshot_denied.snapshot == self->at.snapshot) {
         take_denial(self, now, &m->snapshot_denied);
     } else if (m->type == WIRE_MESSAGE_STATUS) {
+        note_lost_request(self);
         take_status(self, now, m);
     }
 }
@@ -159,8 +170,20 @@ static void take(struct stream *self, const struct wire_message *m, wire_time *n
 static void ask_status(struct stream *self, wire_time now)
 {
     struct wire_message m = {.type = WIRE_MESSAGE_STATUS_ASK, .sender = {.role = WIRE_ROLE_CLIENT}};
-    if (client_link_send(self->link, &m))
-        self->look_at = now + LOOK_EVERY;
+    if (!client_link_send(self->link, &m))
+        return;
+    self->look_at = now + ASK_AGAIN; /* unless the answer comes */
+    if (self->looked_at == 0)
+        self->looked_at = now;
+}
+
+/* Only a piece is a large message. */
+static void note_progress(struct stream *self, wire_time now)
+{
+    size_t unfinished = client_link_unfinished(self->link);
+    if (unfinished > self->unfinished && unfinished >= WIRE_LARGE_BYTES)
+        self->heard_at = now;
+    self->unfinished = unfinished;
 }
 
 void stream_work(struct stream *self, wire_time *next_at, uint64_t rate)
@@ -174,12 +197,13 @@ void stream_work(struct stream *self, wire_time *next_at, uint64_t rate)
     bool up = client_link_is_up(self->link);
     if (self->state >= STREAM_DONE)
         return;
-    if (up && now >= self->look_at)
+    note_progress(self, now);
+    if (up && now >= self->look_at && self->unfinished == 0)
         ask_status(self, now);
     const bool is_saving = self->image.size == 0 && now - self->working_at < SILENCE;
     wire_time patience = is_saving ? SAVE_PATIENCE : SILENCE;
     if (now - self->heard_at > patience)
         self->state = STREAM_LOST;
-    else if (up && now >= self->ask_at && (self->asked_at == 0 || now - self->asked_at > ASK_AGAIN))
+    else if (up && now >= self->ask_at && self->asked_at == 0)
         ask(self, now);
 }

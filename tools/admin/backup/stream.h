@@ -27,12 +27,14 @@ struct stream {
     struct settle *settle;        /* takes the pairs of unfinished transactions */
     struct wire_writer image;     /* the bytes received so far */
     wire_time asked_at;           /* when the open request was sent; 0: none is open */
-    wire_time heard_at;           /* when the last piece arrived, or the stream began */
+    size_t unfinished;            /* bytes of the next message at the last look */
+    wire_time heard_at;           /* when a part of a piece last arrived, or the stream began */
     wire_time ask_at;             /* when to send the next request */
     struct smr_pace pace;         /* tracks whether the giver serves clients */
     wire_slot applied;            /* by its last STATUS */
     wire_time working_at; /* when a STATUS last showed it at the state, or on its way there */
     wire_time look_at;    /* when to ask the giver for its STATUS again */
+    wire_time looked_at;  /* when the open one of those requests was sent; 0: none is open */
 };
 
 /* Connects to the giver's client address. The caller has set incarnation, at, giver, file and

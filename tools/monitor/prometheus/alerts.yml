@@ -137,8 +137,16 @@ groups:
           summary: "{{ $labels.node }} is far slower than its peers: `madkv-monitor --once` says which part"
           runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#slow"
 
+      - alert: MadkvOverloaded
+        expr: madkv_notice{notice="overloaded"} == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }} gets more calls than it can do, so they wait for their turn"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#overloaded"
+
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice{notice!~"was_diverged|slow|disk_fills|engine_left"} == 1
+        expr: madkv_notice{notice!~"was_diverged|slow|overloaded|disk_fills|engine_left"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:

@@ -152,6 +152,7 @@ static const struct replica_metric {
     {"madkv_queued_reads", "gauge", "Reads waiting to be confirmed.", NULL, "proposer.queued_reads",
      0},
     {"madkv_open_calls", "gauge", "Calls in progress.", NULL, "api.open_calls", 0},
+    {"madkv_queued_calls", "gauge", "Calls that wait for their turn.", NULL, "api.queued_calls", 0},
     {"madkv_clients", "gauge", "Clients connected.", NULL, "clients.connected", 0},
     {"madkv_clients_unread_bytes", "gauge", "Answers that clients have not read.", NULL,
      "clients.unread_bytes", 0},

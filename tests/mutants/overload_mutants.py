@@ -1,0 +1,18 @@
+"""Mutants of queues, copies and inquiries: see mutants.py."""
+
+QUEUE, REPEAT, INQUIRY = "smr/api/api_queue.c", "smr/api/api_repeat.c", "client/core/core_inquiry.c"
+
+OVERLOAD_MUTANTS: list[tuple[str, ...]] = [
+    ("overload: all clients share one turn", REPEAT, "span_of(client->bytes, client->size)", "span_of(client->bytes, 0)",
+     "bursts"),
+    ("overload: calls of a client that has gone stay", QUEUE, "queued->call.kind != WIRE_CALL_CLOSE", "false", "bursts"),
+    ("overload: call begins just before its timeout", QUEUE, "queued->timeout - now <", "queued->timeout + now <",
+     "unit-smr"),
+    ("overload: copy of a read gets the old answer", REPEAT, "call->copy_tag = request->message",
+     "call->client_tag = call->copy_tag = request->message", "unit-smr"),
+    ("overload: stuck group counts as busy", QUEUE, "now - ended_at < PROGRESS_WITHIN", "now > 0", "unit-smr"),
+    ("overload: missing call is not in doubt", INQUIRY, "? REQUEST_FATE_INVITED : fate;",
+     "? REQUEST_FATE_INVITED : fate; sends_note_moved(&request->sends);", "unit-client"),
+    ("overload: all large messages are read at once", "actors/net/door_memory.c", "self->untaken > self->limit / 8",
+     "self->untaken > self->limit", "door"),
+]
