@@ -11,6 +11,7 @@
 #include "client/cli/line.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
+#include "wire/cli/text.h"
 
 enum {
     OUTPUT_BYTES = 256 * 1024, /* gathered before they are written */
@@ -70,9 +71,9 @@ bool dump_text_add(struct dump_text *self, struct span key, struct span value, u
     if (life_ms != 0)
         snprintf(life, sizeof life, " %" PRIu64 "\n", life_ms);
     wire_write_raw(&self->out, span_text("PUT "));
-    line_escape(key, &self->out);
+    wire_text_escape(key, &self->out);
     wire_write_raw(&self->out, span_text(" "));
-    line_escape(value, &self->out);
+    wire_text_escape(value, &self->out);
     wire_write_raw(&self->out, span_text(life));
     dump_say_progress(&self->said, ++self->pairs);
     return self->out.size < OUTPUT_BYTES || flush(self);

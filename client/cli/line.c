@@ -179,27 +179,6 @@ struct line line_parse(struct span bytes)
 
 /* --- escapes ---------------------------------------------------------------------------------- */
 
-void line_escape(struct span bytes, struct wire_writer *out)
-{
-    static const char digits[] = "0123456789abcdef";
-    if (bytes.size == 0)
-        wire_write_raw(out, span_text("\\e"));
-    for (size_t at = 0; at < bytes.size;) {
-        uint8_t byte = bytes.data[at];
-        size_t size = wire_text_printable(span_of(bytes.data + at, bytes.size - at));
-        if (byte == '\\') {
-            wire_write_raw(out, span_text("\\\\"));
-        } else if (size > 0 && byte != ' ') {
-            wire_write_raw(out, span_of(bytes.data + at, size));
-        } else {
-            const char escape[ESCAPE_BYTES] = {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
-            wire_write_raw(out, span_of(escape, sizeof escape));
-            size = 1;
-        }
-        at += size;
-    }
-}
-
 static int hex_digit(uint8_t c)
 {
     if (c >= '0' && c <= '9')

@@ -74,8 +74,6 @@ struct line line_parse_dumped(uint8_t *bytes, size_t size);
 /* The same where words are quoted as in a shell: '...', "..." and a backslash. In place, likewise. Calls may have flags,
  * as in line_of_typed_words. */
 struct line line_parse_quoted(uint8_t *bytes, size_t size);
-/* The field of a line that says these bytes with escapes. */
-void line_escape(struct span bytes, struct wire_writer *out);
 /* What words mean; keys and values are any bytes. */
 struct line line_of_words(const struct span *words, size_t count);
 /* The same with the flags of a command line: those of SCAN, which then needs no keys, and of WATCH; --ttl of PUT, CREATE

@@ -304,7 +304,7 @@ bool show_form_parse(const char *text, enum show_form *form)
 void show_field(struct span bytes, enum show_form form, struct wire_writer *out)
 {
     if (form == SHOW_ESCAPED)
-        line_escape(bytes, out);
+        wire_text_escape(bytes, out);
     else if (form == SHOW_SAFE || form == SHOW_WORDS)
         show_safe(bytes, out);
     else

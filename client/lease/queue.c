@@ -2,7 +2,6 @@
 
 #include "wire/base/hash.h"
 
-#define PREFIX "~queue/"
 #define TICKET_MAX ((UINT64_C(1) << 4 * TICKET_DIGITS) - 1)
 
 enum {
@@ -15,7 +14,8 @@ enum {
     NAME_BYTES_MAX = 440, /* a name is long beyond this size */
 };
 
-static_assert(sizeof PREFIX + NAME_BYTES_MAX + HASH_DIGITS + ENTRY_DIGITS <= WIRE_KEY_BYTES_MAX,
+static_assert(sizeof QUEUE_PREFIX + NAME_BYTES_MAX + HASH_DIGITS + ENTRY_DIGITS <=
+                  WIRE_KEY_BYTES_MAX,
               "an entry of the longest name is a key");
 
 static const char DIGITS[] = "0123456789abcdef";
@@ -53,7 +53,7 @@ void queue_key_set(struct queue_key *key, struct span bytes)
 
 void queue_stem(struct span name, struct queue_key *stem)
 {
-    queue_key_set(stem, span_text(PREFIX));
+    queue_key_set(stem, span_text(QUEUE_PREFIX));
     add(stem, span_of(name.data, name.size < NAME_BYTES_MAX ? name.size : NAME_BYTES_MAX));
     if (name.size > NAME_BYTES_MAX)
         add_hex(stem, wire_hash(name), HASH_DIGITS);

@@ -17,6 +17,8 @@
 #include "wire/base/random.h"
 #include "wire/base/span.h"
 
+#define QUEUE_PREFIX "~queue/"
+
 struct queue_key {
     size_t size;                       /* bytes of the key; 0: there is none */
     uint8_t bytes[WIRE_KEY_BYTES_MAX]; /* the key */

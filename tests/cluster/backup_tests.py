@@ -31,10 +31,13 @@ def dump(managers: str) -> str:
 
 
 def restored(place: Place, backup: str, partitions: int = 1, replicas: int = 1, **options: str) -> str:
-    """All pairs of a backup, as a dump of a new cluster shows them."""
+    """All pairs of a backup, as a dump of a new cluster shows them. A dump of the backup itself has to agree."""
     with place.cluster(1, partitions, replicas, **options) as other:
         admin(other.manager_addrs, "restore", backup)
-        return dump(other.manager_addrs)
+        text = dump(other.manager_addrs)
+    direct = run("madkv-admin", ["dump", "--backup", backup]).succeeded()
+    require(direct.split("\n")[:-2] == text.split("\n")[:-2], "the dump of the backup has other pairs")
+    return text
 
 
 def value(text: str, key: str) -> int:

@@ -135,6 +135,9 @@ def test_released_tools_back_up_a_new_cluster(place: Place) -> None:
             flags = ["--manager_addrs", cluster.manager_addrs]
             run("madkv-admin", [*flags, "restore", place.path(release)]).succeeded()
             require(once(flags, "get", ONE) + once(flags, "get", OTHER) == b"7\nvalue\n", f"{release}: other pairs")
+            once(flags, "delete", ONE)
+            run("madkv-admin", [*flags, "restore", place.path(release), "--prefix", ONE]).succeeded()
+            require(once(flags, "get", ONE) == b"7\n", f"{release}: the prefix is not back")
 
 
 def test_upgraded_group_takes_on_the_released_features_and_keeps_its_way_back(place: Place) -> None:

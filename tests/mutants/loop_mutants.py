@@ -125,6 +125,6 @@ LOOP_MUTANTS: list[tuple[str, ...]] = [
      "head.expiry - part->log_time_ms", "head.expiry", "unit-admin"),
     ("TTL: restore brings an expired pair back", "tools/admin/backup/restore.c",
      "head.expiry != 0 && head.expiry <= part->log_time_ms", "false", "unit-admin"),
-    ("TTL: dump takes the expiry for it", "tools/admin/backup/dump.c",
-     "head.expiry - now_ms", "head.expiry", "unit-admin"),
+    ("TTL: dump takes the expiry for it", "tools/admin/backup/merge.c", "head.expiry - now_ms", "head.expiry",
+     "unit-admin"),
 ]

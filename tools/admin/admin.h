@@ -12,22 +12,24 @@
 /* The flags that all commands have. */
 struct admin {
     const struct wire_program *program; /* for wire_flags_fail */
+    const char *manager_addrs;          /* as given */
     struct client_service managers;     /* from --manager_addrs; optional if `offline` */
     struct client_cluster *cluster;     /* the handle for them; NULL if there are none */
     bool json;                          /* print the outcome as a line of JSON */
 };
 
 struct admin_command {
-    const char *name;              /* as the command line has it: lower-case letters */
-    const char *arguments;         /* as help shows them: "DIR"; "": none */
-    int argument_min;              /* how many there must be ... */
-    int argument_max;              /* ... and may be */
-    const char *purpose;           /* one line of help */
-    const char *more;              /* further text of `COMMAND --help`; may be NULL */
-    const struct wire_flag *flags; /* besides the common flags; NULL: none */
-    size_t flag_count;             /* how many */
-    bool offline;                  /* needs no cluster, so --manager_addrs may be missing */
-    bool offline_with_argument;    /* likewise, if it is given an argument */
+    const char *name;               /* as the command line has it: lower-case letters */
+    const char *arguments;          /* as help shows them: "DIR"; "": none */
+    int argument_min;               /* how many there must be ... */
+    int argument_max;               /* ... and may be */
+    const char *purpose;            /* one line of help */
+    const char *more;               /* further text of `COMMAND --help`; may be NULL */
+    const struct wire_flag *flags;  /* besides the common flags; NULL: none */
+    size_t flag_count;              /* how many */
+    bool offline;                   /* needs no cluster, so --manager_addrs may be missing */
+    bool offline_with_argument;     /* likewise, if it is given an argument */
+    const char **offline_with_flag; /* likewise, if that flag is given; may be NULL */
     /* Returns an exit status (wire/base/error.h). Unless that is 0, it has said why on stderr. */
     int (*run)(const struct admin *admin, int count, char **arguments);
 };

@@ -10,7 +10,7 @@
 #include "wire/cli/say.h"
 
 enum {
-    FLAGS_MAX = 32,    /* of all commands together */
+    FLAGS_MAX = 40,    /* of all commands together */
     HELP_BYTES = 8192, /* of the text that follows the flags in --help */
     NAME_BYTES = 64,
 };
@@ -24,7 +24,6 @@ static const struct admin_command *const commands[] = {
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
-static const char *manager_addrs;
 static struct admin admin;
 
 static const struct wire_flag common_flags[] = {
@@ -32,7 +31,7 @@ static const struct wire_flag common_flags[] = {
      .variable = "MADKV_MANAGER_ADDRS",
      .argument = "ADDRESS,...",
      .help = "all managers, by replica",
-     .text = &manager_addrs},
+     .text = &admin.manager_addrs},
     CLIENT_CLUSTER_FLAG,
     CLIENT_KEY_FLAG,
     {.name = "json", .help = "print the outcome as one line of JSON", .on = &admin.json},
@@ -183,9 +182,10 @@ int main(int argc, char **argv)
     if (count < command->argument_min || count > command->argument_max)
         wire_flags_fail(admin.program, NULL, count == 0 ? NULL : argv[argc - 1], "%s",
                         command->arguments[0] == '\0' ? "no argument" : command->arguments);
-    bool offline = command->offline || (command->offline_with_argument && count > 0);
-    if (manager_addrs != NULL || !offline)
-        client_service_take(&admin.managers, admin.program, manager_addrs, NULL, "address");
+    bool offline = command->offline || (command->offline_with_argument && count > 0) ||
+                   (command->offline_with_flag != NULL && *command->offline_with_flag != NULL);
+    if (admin.manager_addrs != NULL || !offline)
+        client_service_take(&admin.managers, admin.program, admin.manager_addrs, NULL, "address");
     admin.managers.core.takes_any_cluster = false;
     admin.managers.core.follows_no_restore = true;
     if (admin.managers.count > 0)

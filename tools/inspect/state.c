@@ -15,6 +15,7 @@
 #include "tools/inspect/guard.h"
 #include "tools/inspect/report.h"
 #include "wire/base/hash.h"
+#include "wire/cli/text.h"
 
 enum { HASH_BYTES = 8 };
 
@@ -48,9 +49,9 @@ static void write_call(struct inspect_report *report, struct span key, struct sp
     if (!report->escaped && !is_text)
         return;
     wire_write_raw(&line, span_text("PUT "));
-    (report->escaped ? line_escape : add_plain)(key, &line);
+    (report->escaped ? wire_text_escape : add_plain)(key, &line);
     wire_write_raw(&line, span_text(" "));
-    (report->escaped ? line_escape : add_plain)(value, &line);
+    (report->escaped ? wire_text_escape : add_plain)(value, &line);
     wire_write_raw(&line, span_text("\n"));
     fwrite(line.data, 1, line.size, report->calls);
     wire_writer_free(&line);

@@ -28,6 +28,11 @@ static inline bool span_equal(struct span a, struct span b)
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
 
+static inline bool span_begins(struct span bytes, struct span prefix)
+{
+    return bytes.size >= prefix.size && span_equal(span_of(bytes.data, prefix.size), prefix);
+}
+
 /* Byte order, the shorter first on a common prefix: < 0, 0, > 0. */
 static inline int span_compare(struct span a, struct span b)
 {

@@ -194,3 +194,24 @@ void wire_text_hide_controls(char *text, size_t size)
         at += printable;
     }
 }
+
+void wire_text_escape(struct span bytes, struct wire_writer *out)
+{
+    static const char digits[] = "0123456789abcdef";
+    if (bytes.size == 0)
+        wire_write_raw(out, span_text("\\e"));
+    for (size_t at = 0; at < bytes.size;) {
+        uint8_t byte = bytes.data[at];
+        size_t size = wire_text_printable(span_of(bytes.data + at, bytes.size - at));
+        if (byte == '\\') {
+            wire_write_raw(out, span_text("\\\\"));
+        } else if (size > 0 && byte != ' ') {
+            wire_write_raw(out, span_of(bytes.data + at, size));
+        } else {
+            const char escape[] = {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+            wire_write_raw(out, span_of(escape, sizeof escape));
+            size = 1;
+        }
+        at += size;
+    }
+}

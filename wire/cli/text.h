@@ -30,6 +30,8 @@ void wire_text_end(struct wire_text *self, struct wire_writer *out);
 /* Returns the size of the first UTF-8 character of `bytes`, which is not empty. Returns 0 if that
  * is a control character or is not UTF-8. */
 size_t wire_text_printable(struct span bytes);
+/* Appends any bytes as one printable word, with the escapes \\, \xNN, and \e for none. */
+void wire_text_escape(struct span bytes, struct wire_writer *out);
 /* Puts a question mark in place of each byte that a terminal must not get. */
 void wire_text_hide_controls(char *text, size_t size);
 

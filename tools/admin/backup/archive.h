@@ -115,7 +115,7 @@ int archive_file_write(struct archive_file *file, struct span pairs);
 int archive_file_end(struct archive_file *file);
 int archive_file_open(const struct archive_place *place, uint32_t partition,
                       struct archive_file *file);
-/* Prepares a file that was written in a scratch place for reading from its start. */
+/* Prepares a file for reading from its start. It was read, or written in a scratch place. */
 int archive_file_rewind(struct archive_file *file);
 /* Reads the next block and checks its checksum. *pairs is valid until the next call. At the end
  * *pairs is empty, and the totals must equal `expected`. */

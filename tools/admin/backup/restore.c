@@ -12,6 +12,7 @@
 #include "tools/admin/backup/floor.h"
 #include "tools/admin/backup/restore_clients.h"
 #include "tools/admin/backup/restore_lock.h"
+#include "tools/admin/backup/restore_prefix.h"
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/cluster/reshape.h"
 #include "tools/admin/progress.h"
@@ -30,6 +31,7 @@ static_assert(WIRE_KEY_BYTES_MAX + WIRE_VALUE_BYTES_MAX + 1024 < WIRE_COMMAND_BY
               "a pair of any size fits a command of its own");
 
 static bool without_tags, without_clients, cancels;
+static struct restore_prefix_flags of_prefix;
 
 struct restore {
     const struct admin *admin;      /* the command line */
@@ -73,7 +75,7 @@ static void take_one(struct restore *self)
         done.outcome == CLIENT_OK && done.value.size == 1 ? done.value.data[0] : WIRE_FILL_OUTCOMES;
     if (outcome == WIRE_FILL_REFUSED)
         fail_for_good(self, "the cluster holds other data, and nothing of that was changed: "
-                            "restore into a new, empty cluster");
+                            "restore into a new, empty cluster, or give --prefix");
     else if (done.reason == CLIENT_REASON_OLDER)
         fail(self, "a replica of the cluster is down, or of a version that knows no restores: "
                    "start all of its replicas "
@@ -347,11 +349,32 @@ static int cancel(const struct admin *admin)
     return WIRE_EXIT_OK;
 }
 
+/* An unfinished restore could not go on after other writes. */
+static int run_for_prefix(const struct admin *admin, const char *path)
+{
+    const size_t size = of_prefix.prefix == NULL ? 0 : strlen(of_prefix.prefix);
+    struct wire_restore_lock lock;
+    if (size == 0 || size > WIRE_KEY_BYTES_MAX)
+        wire_flags_fail(admin->program, "prefix", of_prefix.prefix,
+                        "the first 1 to %d bytes of the keys to bring back", WIRE_KEY_BYTES_MAX);
+    if (cancels)
+        wire_flags_fail(admin->program, "cancel", "it and --prefix", "only one of them");
+    if (!read_lock(admin, &lock))
+        return WIRE_EXIT_FAILED;
+    if (lock.backup == 0)
+        return restore_prefix(admin, path, &of_prefix);
+    wire_say("a full restore is under way, or was interrupted: let it end, repeat it, or give it "
+             "up with --cancel");
+    return WIRE_EXIT_FAILED;
+}
+
 static int run(const struct admin *admin, int count, char **arguments)
 {
     if (count != (cancels ? 0 : 1))
         wire_flags_fail(admin->program, NULL, count == 0 ? NULL : arguments[0], "%s",
                         cancels ? "no argument beside --cancel" : "DIR");
+    if (of_prefix.prefix != NULL || of_prefix.replaces || of_prefix.is_dry)
+        return run_for_prefix(admin, arguments[0]);
     if (cancels)
         return cancel(admin);
     struct archive *archive = wire_calloc(1, sizeof *archive);
@@ -378,6 +401,16 @@ static int run(const struct admin *admin, int count, char **arguments)
 }
 
 static const struct wire_flag flags[] = {
+    {.name = "prefix",
+     .argument = "P",
+     .help = "of dump and restore: only keys that begin so",
+     .text = &of_prefix.prefix},
+    {.name = "replace",
+     .help = "of restore --prefix: also replace keys that have another value",
+     .on = &of_prefix.replaces},
+    {.name = "dry_run",
+     .help = "of restore --prefix: only count the keys",
+     .on = &of_prefix.is_dry},
     {.name = "without_tags",
      .help = "go on although keys with the same {tag} may part",
      .on = &without_tags},
@@ -393,25 +426,33 @@ const struct admin_command admin_restore = {
     .name = "restore",
     .arguments = "DIR",
     .argument_max = 1,
-    .purpose = "write a backup into a new, empty cluster of any number of partitions and replicas",
-    .more = "Running clients of the backup's cluster follow once it is done; start others only\n"
-            "then.\n"
-            "\n"
-            "If the command was interrupted, repeat it: it goes on, unless a client has written\n"
-            "meanwhile. Until it has ended, the cluster is not healthy, and refuses a backup,\n"
-            "another number of partitions and the restore of another backup. --cancel gives it\n"
-            "up, and leaves the keys that it wrote.\n"
-            "\n"
-            "Keys keep their versions and remaining TTLs. New versions begin at this host's\n"
-            "clock, in nanoseconds, so that none repeats; the clock has to be right. Such\n"
-            "versions need all 64 bits: do not read them from JSON as floating-point numbers.\n"
-            "\n"
-            "If the cluster has the backup's credentials, it gets the backup's clients, rights\n"
-            "and removed keys. Changes that were made after the backup stay.\n"
-            "\n"
-            "If the backup's cluster had hash tags, a single partition turns them on, and\n"
-            "several partitions without tags refuse it. If the backup does not tell, the\n"
-            "command warns when keys with the same tag end up in different partitions.",
+    .purpose =
+        "write a backup into a new, empty cluster of any size, or one prefix into a serving one",
+    .more =
+        "With --prefix the cluster goes on serving. The command creates the backup's keys that\n"
+        "are absent, with their TTLs, by ordinary writes. That includes keys of leases, and keys\n"
+        "in Redis' databases 1 to 15, but neither MadKV's locks nor Redis engines. --replace\n"
+        "also overwrites values that clients have just written, unless they have a TTL.\n"
+        "The rest of this text is about a full restore.\n"
+        "\n"
+        "Running clients of the backup's cluster follow once it is done; start others only\n"
+        "then.\n"
+        "\n"
+        "If the command was interrupted, repeat it: it goes on, unless a client has written\n"
+        "meanwhile. Until it has ended, the cluster is not healthy, and refuses a backup,\n"
+        "another number of partitions and the restore of another backup. --cancel gives it\n"
+        "up, and leaves the keys that it wrote.\n"
+        "\n"
+        "Keys keep their versions and remaining TTLs. New versions begin at this host's\n"
+        "clock, in nanoseconds, so that none repeats; the clock has to be right. Such\n"
+        "versions need all 64 bits: do not read them from JSON as floating-point numbers.\n"
+        "\n"
+        "If the cluster has the backup's credentials, it gets the backup's clients, rights\n"
+        "and removed keys. Changes that were made after the backup stay.\n"
+        "\n"
+        "If the backup's cluster had hash tags, a single partition turns them on, and\n"
+        "several partitions without tags refuse it. If the backup does not tell, the\n"
+        "command warns when keys with the same tag end up in different partitions.",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .run = run,
