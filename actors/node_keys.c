@@ -103,26 +103,39 @@ struct wire_access_store node_keys_store(const struct node_keys *self)
     return (struct wire_access_store){self->own == NULL ? NULL : put_access, self->key_list};
 }
 
+static bool find_key(const struct node_keys *self, struct span id, struct wire_listed *listed)
+{
+    bool is_own = false;
+    for (size_t i = 0; i < self->own->count; i++)
+        is_own |= memcmp(self->own->ways[i].own.public.bytes, id.data, id.size) == 0;
+    *listed = (struct wire_listed){.name = "cluster", .right = WIRE_RIGHT_NODE};
+    return is_own || key_list_find_by_id(self->key_list, id, listed);
+}
+
 static bool judge_client(const void *node_keys, struct wire_client *client)
 {
     const struct node_keys *self = node_keys;
     const struct span id = wire_client_key_id(client);
-    struct wire_listed listed = {.right = WIRE_RIGHT_NODE};
-    bool is_own = false;
+    struct wire_listed listed;
     if (id.size == 0) /* of a key, a follower of version 0.4.0 tells only the right */
         return client->right != WIRE_RIGHT_KEYLESS || self->own->is_optional;
-    for (size_t i = 0; i < self->own->count; i++)
-        is_own |= memcmp(self->own->ways[i].own.public.bytes, id.data, id.size) == 0;
-    if (!is_own && !key_list_find_by_id(self->key_list, id, &listed))
+    if (!find_key(self, id, &listed))
         return false;
     client->right = (uint8_t)listed.right;
     memcpy(client->prefix, listed.prefix, sizeof client->prefix);
     return true;
 }
 
+static bool name_key(const void *node_keys, struct span id, char *name, size_t room)
+{
+    struct wire_listed listed;
+    return find_key(node_keys, id, &listed) && snprintf(name, room, "%s", listed.name) > 0;
+}
+
 struct wire_admission node_keys_admission(const struct node_keys *self)
 {
-    return (struct wire_admission){self->own == NULL ? NULL : judge_client, self};
+    return self->own == NULL ? (struct wire_admission){0}
+                             : (struct wire_admission){judge_client, name_key, self};
 }
 
 void node_keys_start(struct node_keys *self, void *context)

@@ -8,6 +8,7 @@
 #include "manager/lifecycle.h"
 #include "manager/notes.h"
 #include "manager/old_calls.h"
+#include "manager/order_text.h"
 #include "manager/own_group.h"
 #include "manager/restores.h"
 #include "manager/seats.h"
@@ -612,6 +613,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
                     WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN |
                     WIRE_FEATURE_DATES,
         .describe = map_describe,
+        .name_order = order_text_write,
         .summarize = map_summarize,
         .apply = map_apply,
         .query = map_query,

@@ -9,7 +9,7 @@ server_lib = static_library('server', files(
   'joiner/guest.c', 'joiner/joiner.c', 'joiner/refusals.c',
   'machine/kv_check.c', 'machine/kv_deal.c', 'machine/kv_fill.c', 'machine/kv_frees.c', 'machine/kv_machine.c',
   'machine/kv_move.c', 'machine/kv_news.c', 'machine/kv_page.c', 'machine/kv_parting.c', 'machine/kv_reach.c',
-  'machine/kv_locks.c', 'machine/kv_range.c',
+  'machine/kv_locks.c', 'machine/kv_range.c', 'machine/kv_review.c',
   'machine/kv_sweep.c', 'machine/kv_topics.c', 'machine/kv_turn.c', 'machine/kv_waiters.c',
   'store/kv_deals.c', 'store/kv_due.c', 'store/kv_history.c', 'store/kv_lock_queue.c', 'store/kv_room.c',
   'store/kv_share.c', 'store/kv_store.c', 'store/kv_tree.c', 'store/kv_value.c',

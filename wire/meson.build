@@ -6,7 +6,7 @@ wire_sources = files( # by name, as the fuzzer compiles them once more with inst
   'cluster/chain.c', 'cluster/managers.c', 'cluster/map.c', 'cluster/note.c', 'cluster/origin.c', 'cluster/restore.c', 'cluster/seat.c',
   'cluster/shape.c', 'cluster/topology.c',
   'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/range.c', 'kv/watch.c',
-  'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/inquiry.c',
+  'auth/caller.c', 'cluster/activity.c', 'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/inquiry.c',
   'log/journal.c', 'log/marks.c', 'log/message.c', 'log/record.c',
   'net/connection.c', 'net/curve.c', 'net/dial.c', 'net/names.c', 'net/port.c', 'net/secret_box.c', 'net/stream.c', 'net/zmtp.c',
   'net/http.c', 'net/own_name.c', 'net/zmtp_keys.c',

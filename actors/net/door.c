@@ -78,6 +78,7 @@ static struct wire_client id_of(const struct door_client *client)
     struct wire_client id = {.size = ID_BYTES, .right = (uint8_t)client->right};
     memcpy(id.prefix, client->prefix, sizeof id.prefix);
     id.salt = client->salt;
+    id.address = client->address;
     wire_put_u32(id.bytes, client->place + 1); /* as all ids: the first bytes are not all zero */
     wire_put_u64(id.bytes + 4, client->number);
     if (client->right != WIRE_RIGHT_KEYLESS) {
@@ -210,6 +211,7 @@ static struct door_client *add_client(struct door *self, int file, wire_time now
         wire_stream_watch(file, SOCKET_PEER_IDLE_S, SOCKET_PROBES, SOCKET_PEER_UNACKED_MS);
     else
         wire_stream_watch(file, IDLE_S, PROBES, UNACKED_MS);
+    client->address = socket_far_address(file);
     client->place = take_place(self);
     self->clients[client->place] = client;
     door_keys_greet(&self->keys, client);

@@ -17,22 +17,23 @@ struct door_charge {
 };
 
 struct door_client {
-    struct wire_port_client tcp;    /* its connection */
-    uint32_t place;                 /* among the door's clients */
-    uint64_t number;                /* of the connection, since the process began */
-    struct zmtp zmtp;               /* the protocol's state */
-    bool is_named;                  /* it is a peer, and goes by zmtp.identity */
-    enum wire_right right;          /* of its key, once it is open */
-    char prefix[WIRE_PREFIX_BYTES]; /* of that right; empty: none */
-    uint64_t salt;                  /* as in struct wire_client */
-    wire_time came_at;              /* the timeout for its greeting counts from here */
-    wire_time heard_at;             /* when it came or sent something last */
-    struct door_charge charge;      /* its memory */
-    bool ends;                      /* it will send no more; what it sent is still taken */
-    bool may_have_more;             /* it is a peer, and the last read of its input was large */
-    bool filled_room;               /* the last read did, so the next one gets more */
-    bool is_deaf;                   /* it takes no more answers; its input is still read */
-    bool is_paused;                 /* its input waits until it has read more */
+    struct wire_port_client tcp;        /* its connection */
+    uint32_t place;                     /* among the door's clients */
+    uint64_t number;                    /* of the connection, since the process began */
+    struct zmtp zmtp;                   /* the protocol's state */
+    bool is_named;                      /* it is a peer, and goes by zmtp.identity */
+    enum wire_right right;              /* of its key, once it is open */
+    char prefix[WIRE_PREFIX_BYTES];     /* of that right; empty: none */
+    uint64_t salt;                      /* as in struct wire_client */
+    struct wire_client_address address; /* likewise */
+    wire_time came_at;                  /* the timeout for its greeting counts from here */
+    wire_time heard_at;                 /* when it came or sent something last */
+    struct door_charge charge;          /* its memory */
+    bool ends;                          /* it will send no more; what it sent is still taken */
+    bool may_have_more;                 /* it is a peer, and the last read of its input was large */
+    bool filled_room;                   /* the last read did, so the next one gets more */
+    bool is_deaf;                       /* it takes no more answers; its input is still read */
+    bool is_paused;                     /* its input waits until it has read more */
 
     bool has_turn;                 /* it is in the queue of turns */
     struct door_client *next_turn; /* the next one in that queue */

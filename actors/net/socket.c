@@ -240,6 +240,26 @@ void socket_bound_address(void *socket, char address[SOCKET_ENDPOINT_BYTES])
     snprintf(address, SOCKET_ENDPOINT_BYTES, "%s", endpoint + 6);
 }
 
+struct wire_client_address socket_far_address(int file)
+{
+    struct wire_client_address address = {.host = WIRE_MAPPED_IPV4};
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } name = {.v6 = {0}};
+    socklen_t size = sizeof name;
+    const int family = getpeername(file, &name.any, &size) == 0 ? name.any.sa_family : AF_UNSPEC;
+    if (family == AF_INET) {
+        memcpy(address.host + sizeof WIRE_MAPPED_IPV4 - 1, &name.v4.sin_addr, sizeof name.v4.sin_addr);
+        memcpy(address.port, &name.v4.sin_port, sizeof address.port);
+    } else if (family == AF_INET6) {
+        memcpy(address.host, &name.v6.sin6_addr, sizeof address.host);
+        memcpy(address.port, &name.v6.sin6_port, sizeof address.port);
+    }
+    return address;
+}
+
 void socket_far_number(int file, char number[WIRE_NUMBER_BYTES])
 {
     static const char MAPPED[] = "::ffff:";

@@ -62,5 +62,7 @@ void socket_bound_address(void *socket, char address[SOCKET_ENDPOINT_BYTES]);
 
 /* The IP address at the other end of a plain TCP connection, an IPv4 one in its own form. */
 void socket_far_number(int file, char number[WIRE_NUMBER_BYTES]);
+/* The same in binary, with the port. */
+struct wire_client_address socket_far_address(int file);
 
 #endif

@@ -98,9 +98,9 @@ void client_asker_free(struct client_asker **asker)
     free(self);
 }
 
-void client_asker_want_proof(struct client_asker *self)
+void client_asker_want(struct client_asker *self, uint64_t bits)
 {
-    self->tag |= WIRE_STATUS_PROVE;
+    self->tag |= bits;
 }
 
 void client_asker_hang_up(struct client_asker *self, const char *address)

@@ -50,8 +50,8 @@ enum wire_error client_give_order(const struct client_order *order, int64_t time
 struct client_asker;
 struct client_asker *client_asker_new(const char *const *addresses, size_t count);
 void client_asker_free(struct client_asker **asker);
-/* From now on its questions also make each leader order an empty command (smr/api/api_health.c). */
-void client_asker_want_proof(struct client_asker *self);
+/* From now on its questions have these bits: WIRE_STATUS_PROVE, WIRE_STATUS_ACTIVITY. */
+void client_asker_want(struct client_asker *self, uint64_t bits);
 /* The wrong node has answered at that address: the next round connects afresh. */
 void client_asker_hang_up(struct client_asker *self, const char *address);
 /* One round: asks everybody and waits until all have answered or timeout_ms are over. Who could not

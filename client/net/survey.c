@@ -104,8 +104,7 @@ static void ask_nodes(struct client_survey *self)
         self->asker_hash = hash;
     }
     free(addresses);
-    if (self->wants_proof)
-        client_asker_want_proof(self->asker);
+    client_asker_want(self->asker, self->wants);
     client_net_rest(client_cluster_net(self->cluster), false); /* the nodes count their clients */
     client_asker_round(self->asker, self->status_ms, self->answers);
 }

@@ -12,7 +12,7 @@
 struct client_survey {
     struct client_cluster *cluster;   /* outlives it */
     int64_t shape_ms, status_ms;      /* the timeouts */
-    bool wants_proof;                 /* see client_asker_want_proof */
+    uint64_t wants;                   /* see client_asker_want */
     bool skips_servers;               /* it asks only the managers, and never for the shape */
     const struct wire_address *given; /* the servers while there is no shape; outlive it */
     size_t given_count;

@@ -11,6 +11,7 @@
 #include "server/machine/kv_page.h"
 #include "server/machine/kv_parting.h"
 #include "server/machine/kv_range.h"
+#include "server/machine/kv_review.h"
 #include "server/machine/kv_reach.h"
 #include "server/store/kv_store.h"
 #include "server/machine/kv_sweep.h"
@@ -402,6 +403,7 @@ static struct smr_traits kv_describe(struct span body)
                                .value_bytes = kv_value_bytes(&call, &check, kv_copied_bytes(copies)),
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
+                               .needs_review = kv_needs_review(&call, &check),
                                .may_starve = call.op == WIRE_KV_LOOK && call.needs_ranges,
                                .scan_weight = call.op == WIRE_KV_SCAN         ? WIRE_SCAN_PAGE_COUNT * KV_PAIR_WEIGHT
                                               : has_check && call.needs_ranges ? kv_ranges_weight(&check)
@@ -679,6 +681,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .operations = measured,
         .describe = kv_describe,
         .covers = wire_prefix_covers_kv,
+        .review = kv_review,
         .reach = kv_reach,
         .divide = kv_divide,
         .summarize = kv_summarize,

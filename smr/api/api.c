@@ -204,6 +204,7 @@ static void api_congestion(void *role, bool is_congested)
 static void api_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct api *self = role;
+    self->now = now;
     api_end_waiting(self, now, true, out);
     api_advance_queue(self, now, out);
     for (int i = 0; i < STATUS_ASKS_MAX; i++) {
@@ -273,6 +274,7 @@ static void api_destroy(void *role)
         buf_unref(&self->calls[i].body);
     }
     free(self->calls);
+    free(self->activity);
     api_free_watches(self);
     buf_unref(&self->division);
     buf_unref(&self->topology);
@@ -308,6 +310,8 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     smr_quest_init(&self->quest, &self->self, config, machine->features);
     self->allow_admin = config->allow_admin;
     self->admission = config->admission;
+    self->audit.admission = &self->admission;
+    self->activity = machine->review == NULL ? NULL : smr_activity_new(machine, &self->audit);
     self->overseer = config->overseer;
     self->protocol = config->protocol;
     self->untaken_max = smr_untaken_bytes(config);

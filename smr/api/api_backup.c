@@ -28,6 +28,9 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
             .peer = self->self.replica, .snapshot = m->snapshot_ask.snapshot, .busy = true};
         return;
     }
+    if (now >= self->reader.until && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
+        smr_audit_order(&self->audit, now, &m->client, span_text("reads all data of this replica"),
+                        out);
     self->reader = (struct reader){.client = m->client, .until = now + SILENCE};
     struct wire_message *n =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER);

@@ -45,12 +45,65 @@ uint64_t api_open_call(struct api *self, wire_time now, const struct api_request
     call->taken_at = now;
     call->was_queued = request->has_turn;
     call->conducted = call->ordered = false;
-    call->body = call->read ? buf_ref(request->message->payload) : NULL;
+    call->queue_time = request->queue_time;
+    call->applied_at = 0;
+    call->needs_review = request->traits.needs_review;
+    call->right = (uint8_t)request->traits.right;
+    call->body = buf_ref(request->message->payload);
     api_index_call(self, call, request);
     smr_load_begin(&self->load, now, &call->cost);
     self->open_count++;
     self->open_bytes += call->cost.body_bytes;
     return api_tag(API_OWNER_CALL, call->generation, index);
+}
+
+void api_note_activity(struct api *self, const struct smr_ended_call *call, struct smr_out *out)
+{
+    if (self->activity != NULL)
+        smr_activity_note(self->activity, self->now, call, out);
+}
+
+void api_audit_call(struct api *self, const struct call *call, struct span answer,
+                    struct smr_out *out)
+{
+    if (call->right != WIRE_RIGHT_ADMIN || call->read || self->machine->name_order == NULL)
+        return;
+    wire_writer_clear(&self->scratch);
+    self->machine->name_order(buf_span(call->body), answer, &self->scratch);
+    if (self->scratch.size > 0)
+        smr_audit_order(&self->audit, self->now, &call->client, wire_writer_span(&self->scratch),
+                        out);
+}
+
+/* Threads read the clock at different moments, so a time may seem to lie outside the call. */
+static wire_time within(wire_time at, wire_time from, wire_time until)
+{
+    return wire_time_max(from, wire_time_min(at, until));
+}
+
+static void note_end(struct api *self, const struct call *call, const struct api_answer *answer,
+                     struct smr_out *out)
+{
+    if (call->right == 0 || call->right == WIRE_RIGHT_NODE)
+        return;
+    const wire_time end = wire_time_max(self->now, call->taken_at);
+    const wire_time ordered = !call->conducted ? call->taken_at
+                              : call->ordered  ? within(call->ordered_at, call->taken_at, end)
+                                               : end;
+    const wire_time applied = call->applied_at == 0 ? end : within(call->applied_at, ordered, end);
+    const struct smr_ended_call ended = {.client = &call->client,
+                                         .status = answer->status,
+                                         .body = buf_span(call->body),
+                                         .body_bytes = call->cost.body_bytes,
+                                         .answer = buf_span(answer->payload),
+                                         .needs_review = call->needs_review,
+                                         .queue = call->queue_time,
+                                         .others = ordered - call->taken_at,
+                                         .agreement = applied - ordered,
+                                         .apply = end - applied};
+    api_note_activity(self, &ended, out);
+    if (ended.status == WIRE_STATUS_OK && ended.answer.size > 0)
+        api_audit_call(self, call, ended.answer, out);
 }
 
 static void close_call(struct api *self, struct call *call, const struct api_answer *answer,
@@ -60,6 +113,7 @@ static void close_call(struct api *self, struct call *call, const struct api_ans
     assert(call->open);
     api_reply(self, &call->client, call->client_tag, answer, out);
     api_refuse_copy(self, call, is_elsewhere ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_BUSY, out);
+    note_end(self, call, answer, out);
     LIST_REMOVE(call, by_place);
     buf_unref(&call->body);
     call->open = false;

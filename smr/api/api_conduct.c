@@ -131,6 +131,7 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
         refuse_order(self, m->conducted.tag, WIRE_STATUS_MALFORMED, out);
     } else {
         call->ordered = true;
+        call->ordered_at = now;
         order(self, now, call, m, out);
     }
 }

@@ -3,7 +3,7 @@
  *     client --REQUEST--> follower --FORWARD--> leader
  *     client <--REPLY---- follower <-FORWARDED- leader
  *
- * The follower keeps no state and judges nothing. The leader takes the call as if it had come in
+ * The follower keeps no call and judges nothing. The leader takes the call as if it had come in
  * there, with the client's session. So a write counts once, and a read is as current as any other.
  * No call is forwarded twice, since the follower takes its mark off.
  *
@@ -35,6 +35,23 @@ bool api_is_to_forward(const struct wire_message *m)
            kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY || kind == WIRE_CALL_INQUIRY;
 }
 
+/* FORWARD has no field for the caller's address, so a message of its own carries that now and then. The
+ * leader needs it only for its log and its figures. */
+static void tell_address(struct api *self, const struct wire_client *caller, struct smr_out *out)
+{
+    const uint64_t connection = api_connection_of(caller);
+    struct far_client *far = &self->far_clients[connection % API_FAR_CLIENTS];
+    if (wire_client_port(&caller->address) == 0 ||
+        (far->connection == connection && self->now < far->told_until))
+        return;
+    *far = (struct far_client){.connection = connection, .told_until = self->now + WIRE_SECOND};
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
+    s->forward = (struct wire_forward_body){
+        .peer = self->leader.replica, .kind = WIRE_CALL_ADDRESS, .session = connection};
+    s->payload = buf_copy(span_of(&caller->address, sizeof caller->address));
+}
+
 void api_forward_request(struct api *self, const struct wire_message *m, struct smr_out *out)
 {
     bool knows_leader = !ballot_is_none(self->leader) && self->leader.replica != self->self.replica;
@@ -45,17 +62,19 @@ void api_forward_request(struct api *self, const struct wire_message *m, struct 
         api_send_reply(self, &m->client, m->request.tag, &refusal, out);
         return;
     }
+    struct wire_client caller = m->client;
+    wire_put_u64(caller.bytes + caller.size, self->opener);
+    caller.size += PROCESS_BYTES;
+    tell_address(self, &caller, out);
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
     s->forward = (struct wire_forward_body){.peer = self->leader.replica,
-                                            .caller = m->client,
+                                            .caller = caller,
                                             .tag = m->request.tag,
                                             .kind = m->request.kind ^ WIRE_CALL_FORWARDED,
                                             .session = m->request.session,
                                             .number = m->request.number,
                                             .lowest = m->request.lowest};
-    wire_put_u64(s->forward.caller.bytes + m->client.size, self->opener);
-    s->forward.caller.size += PROCESS_BYTES;
     s->payload = buf_ref(m->payload);
     self->counters.requests_forwarded += s->forward.kind < WIRE_CALL_LEADER;
 }
@@ -104,6 +123,22 @@ static bool is_ping_of_crowd(const struct api *self, wire_time now,
            now - self->queue.since < CROWD_READ_WITHIN;
 }
 
+static void note_address(struct api *self, const struct wire_message *m)
+{
+    struct far_client *far = &self->far_clients[m->forward.session % API_FAR_CLIENTS];
+    *far = (struct far_client){.connection = m->forward.session};
+    if (m->payload->size == sizeof far->address)
+        memcpy(&far->address, buf_span(m->payload).data, sizeof far->address);
+}
+
+static struct wire_client_address address_of(const struct api *self,
+                                             const struct wire_client *caller)
+{
+    const uint64_t connection = api_connection_of(caller);
+    const struct far_client *far = &self->far_clients[connection % API_FAR_CLIENTS];
+    return far->connection == connection ? far->address : (struct wire_client_address){0};
+}
+
 void api_receive_forward(struct api *self, wire_time now, const struct wire_message *m,
                          struct smr_out *out)
 {
@@ -122,6 +157,10 @@ void api_receive_forward(struct api *self, wire_time now, const struct wire_mess
         smr_load_note_receipt(&self->load, now, call->peer, call->number);
         return;
     }
+    if (call->kind == WIRE_CALL_ADDRESS) {
+        note_address(self, m);
+        return;
+    }
     if (is_ping_of_crowd(self, now, call))
         return;
     if (call->caller.size == WIRE_CLIENT_ID_BYTES_MAX) {
@@ -130,6 +169,7 @@ void api_receive_forward(struct api *self, wire_time now, const struct wire_mess
     }
     request.client.bytes[request.client.size++] = call->peer;
     request.client.is_forwarded = true;
+    request.client.address = address_of(self, &call->caller);
     if (api_admit(self, &request.client))
         api_receive_request(self, now, &request, out);
     else

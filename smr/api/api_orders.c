@@ -1,5 +1,6 @@
 /* Orders of an operator (ADMIN): one at a time, handed to the sibling that carries it out. */
 #include "smr/api/api_state.h"
+#include "wire/cli/words.h"
 
 enum { ORDER_PATIENCE_MS = 5000 }; /* then an order has failed; longer than a hand-over may take */
 
@@ -42,6 +43,32 @@ static enum wire_admin_outcome judge_order(const struct api *self, const struct 
     return self->order.open ? WIRE_ADMIN_BUSY : WIRE_ADMIN_DONE;
 }
 
+/* Any reader may order VERIFY, which changes nothing, so it could push other orders out of the log. */
+static void audit(struct api *self, wire_time now, const struct wire_message *m,
+                  struct smr_out *out)
+{
+    static const struct {
+        const char *text;
+        bool names_replica;
+    } orders[WIRE_ADMIN_ACTIONS] = {
+        [WIRE_ADMIN_STEP_DOWN] = {"orders this leader to step down", false},
+        [WIRE_ADMIN_MOVE_LEADER] = {"orders a transfer of leadership to ", true},
+        [WIRE_ADMIN_CHECKPOINT] = {"orders a checkpoint", false},
+        [WIRE_ADMIN_PREFER] = {"sets the preferred leader to ", true},
+        [WIRE_ADMIN_KEEP] = {"orders this replica to keep the data of ", true},
+        [WIRE_ADMIN_BOOTSTRAP] = {"orders a bootstrap", false},
+    };
+    char node[WIRE_NODE_TEXT_MAX] = "none";
+    if (orders[m->admin.action].text == NULL)
+        return;
+    if (m->admin.replica != WIRE_NO_REPLICA)
+        wire_node_text(self->self.group, m->admin.replica, node);
+    wire_writer_clear(&self->scratch);
+    wire_write_format(&self->scratch, "%s%s", orders[m->admin.action].text,
+                      orders[m->admin.action].names_replica ? node : "");
+    smr_audit_order(&self->audit, now, &m->client, wire_writer_span(&self->scratch), out);
+}
+
 void api_receive_order(struct api *self, wire_time now, const struct wire_message *m,
                        struct smr_out *out)
 {
@@ -55,6 +82,7 @@ void api_receive_order(struct api *self, wire_time now, const struct wire_messag
         return;
     }
     self->counters.orders++;
+    audit(self, now, m, out);
     self->order = (struct order){.open = true,
                                  .tag = self->order.tag + 1,
                                  .deadline = now + ORDER_PATIENCE_MS * WIRE_MS,

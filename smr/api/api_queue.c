@@ -99,6 +99,10 @@ static void refuse(struct api *self, struct queued_call *queued, enum wire_statu
     const struct api_answer answer = {.status = status, .session = status == WIRE_STATUS_BUSY};
     if (!queued->is_invited)
         api_send_reply(self, &queued->call.client, queued->call.client_tag, &answer, out);
+    api_note_activity(self,
+                      &(struct smr_ended_call){&queued->call.client, status,
+                                               .body_bytes = buf_span(queued->call.body).size},
+                      out);
     self->counters.requests_dropped++;
     drop(self, queued);
 }
@@ -134,10 +138,10 @@ static wire_time turn_at(const struct api *self, wire_time now, const struct smr
  * OPEN passed its queued writes, it would send ever more of them. */
 static void keep_open_behind_writes(struct api *self, wire_time now, struct api_request *request)
 {
-    for (uint8_t i = 0; i < SMR_CLASS_REACH * SMR_REACH_PART; i++) {
+    for (unsigned i = 0; i < SMR_CLASS_REACH * SMR_REACH_PART; i++) {
         if ((i & SMR_CLASS_WRITE) != 0 && makes_progress(self, now, i) &&
             smr_fair_first_of(&self->queue.turns[i], request->connection) != NULL)
-            request->cost.class_index = i;
+            request->cost.class_index = (uint8_t)i;
     }
 }
 
@@ -194,15 +198,16 @@ static bool passes(struct api *self, wire_time now, const struct api_request *re
     return true;
 }
 
-bool api_take_invitation(struct api *self, const struct api_request *request)
+wire_time api_take_invitation(struct api *self, const struct api_request *request)
 {
     struct queued_call *queued = self->queue.invited.count == 0
                                      ? NULL
                                      : (struct queued_call *)api_find_queued(self, request);
     if (queued == NULL || !queued->is_invited)
-        return false;
+        return WIRE_NEVER;
+    const wire_time queued_at = queued->call.taken_at;
     drop(self, queued);
-    return true;
+    return queued_at;
 }
 
 bool api_queue(struct api *self, wire_time now, struct api_request *request, struct smr_out *out)
@@ -225,6 +230,10 @@ bool api_queue(struct api *self, wire_time now, struct api_request *request, str
     } else {
         const struct api_answer dropped = {.status = WIRE_STATUS_BUSY, .session = true};
         api_send_reply(self, &m->client, m->request.tag, &dropped, out);
+        api_note_activity(self,
+                          &(struct smr_ended_call){&m->client, dropped.status,
+                                                   .body_bytes = buf_span(m->payload).size},
+                          out);
         self->counters.requests_refused++;
     }
     return true;
@@ -254,9 +263,10 @@ static void begin(struct api *self, wire_time now, struct queued_call *queued, s
                                          .number = call->number,
                                          .lowest = call->lowest},
                              .payload = buf_ref(call->body)};
+    const wire_time queued_at = call->taken_at;
     drop(self, queued);
     if (api_admit(self, &m.client))
-        api_take_request(self, now, &m, true, out);
+        api_take_request(self, now, &m, queued_at, out);
     wire_message_clear(&m);
 }
 

@@ -220,13 +220,16 @@ static struct smr_cost cost_of(const struct api *self, const struct api_request 
     return smr_load_estimate(&self->load, &demand);
 }
 
-void api_take_request(struct api *self, wire_time now, const struct wire_message *m, bool has_turn,
-                      struct smr_out *out)
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+                      wire_time queued_at, struct smr_out *out)
 {
     assert(m->type == WIRE_MESSAGE_REQUEST && m->client.size > 0);
     struct api_request request = request_of(self, m);
     request.connection = api_connection_of(&m->client);
-    request.has_turn = has_turn || api_take_invitation(self, &request);
+    if (queued_at == WIRE_NEVER)
+        queued_at = api_take_invitation(self, &request);
+    request.has_turn = queued_at != WIRE_NEVER;
+    request.queue_time = request.has_turn ? now - queued_at : 0;
     if (request.traits.right != WIRE_RIGHT_NODE ||
         m->request.kind != WIRE_CALL_READ) /* idle nodes poll, too */
         smr_lag_notify(&self->notices, now, SMR_LAG_CALLS, &self->self, out);
@@ -251,6 +254,7 @@ void api_take_request(struct api *self, wire_time now, const struct wire_message
     if (api_queue(self, now, &request, out))
         return;
     uint64_t tag = api_open_call(self, now, &request);
+    api_audit_call(self, api_find_call(self, tag), span_of(NULL, 0), out);
     if (request.reach == SMR_REACH_PART && m->request.kind == WIRE_CALL_WRITE)
         api_note_part(self, now, out);
     if (m->request.kind == WIRE_CALL_READ && self->overseer.ops != NULL)
@@ -313,7 +317,7 @@ static void receive_request(struct api *self, wire_time now, const struct wire_m
     bool waits = (self->vacant || asks) && is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) &&
                  api_wait(self, now, m);
     if (!waits)
-        api_take_request(self, now, m, false, out);
+        api_take_request(self, now, m, WIRE_NEVER, out);
 }
 
 /* Only a leader coordinates a call over several partitions. So a follower hedges with an empty

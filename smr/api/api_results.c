@@ -128,9 +128,10 @@ static void dispatch(struct api *self, wire_time now, const struct api_result *r
 
 static void measure(struct api *self, wire_time now, const struct wire_message *m)
 {
-    const struct call *call = api_find_call(self, m->result.tag);
+    struct call *call = api_find_call(self, m->result.tag);
     if (call == NULL || m->result.status != WIRE_STATUS_OK)
         return;
+    call->applied_at = (wire_time)m->result.at;
     api_note_cost(self, m->result.tag, m->result.scanned, m->payload);
     if (call->operation < SMR_OPERATIONS_MAX)
         wire_histogram_add(&self->took[call->operation], now - call->taken_at);

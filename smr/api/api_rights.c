@@ -41,6 +41,8 @@ void api_refuse(struct api *self, const struct wire_message *m, enum wire_status
         answer.payload = wire_writer_take(&self->scratch);
     self->counters.requests_refused++;
     api_reply(self, &m->client, m->request.tag, &answer, out);
+    api_note_activity(
+        self, &(struct smr_ended_call){&m->client, status, .body_bytes = m->payload->size}, out);
     buf_unref(&answer.payload);
 }
 

@@ -2,6 +2,7 @@
 #ifndef MADKV_SMR_API_STATE_H
 #define MADKV_SMR_API_STATE_H
 
+#include "smr/api/activity.h"
 #include "smr/api/api.h"
 #include "smr/events.h"
 #include "smr/api/fair.h"
@@ -18,6 +19,7 @@
 enum { API_PLACES = WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX }; /* for open calls */
 enum { API_SESSION_PLACES = 4096 }; /* for sizes of answers; sessions may share one */
 enum { API_BUCKETS = 16384 };       /* for open and queued calls */
+enum { API_FAR_CLIENTS = 1024 };    /* they may displace each other */
 enum { STATUS_ASKS_MAX = 16 };      /* clients waiting for STATUS; more: dropped, they ask again */
 
 /* Each command or read that the API hands on carries a tag, which comes back with its result and
@@ -53,10 +55,15 @@ struct call {
     uint32_t generation;              /* of this entry; counts up from 1 */
     bool open;                        /* it was handed on, and has no answer yet */
     bool was_queued;                  /* before that */
+    bool needs_review;                /* as in its traits */
+    uint8_t right;                    /* likewise; 0: it has no body */
     bool read;                        /* changes nothing: never in doubt */
     uint8_t kind;                     /* enum wire_call_kind */
     uint8_t operation;                /* index into self->took; SMR_OPERATIONS_MAX: not measured */
     wire_time taken_at;               /* when it was queued, or handed on */
+    wire_time queue_time;             /* until it was handed on */
+    wire_time ordered_at;             /* by its conductor */
+    wire_time applied_at;             /* as in its RESULT; 0: it has none */
     uint32_t next_free;               /* index of the next free place */
     struct smr_cost cost;             /* as estimated */
     LIST_ENTRY(call) by_place;        /* in its bucket of self->places */
@@ -64,7 +71,7 @@ struct call {
     uint64_t client_tag;              /* under which name */
     uint64_t copy_tag;                /* of a read's newest copy; client_tag: there is none */
     uint64_t session, number, lowest; /* as in its REQUEST */
-    struct buf *body;                 /* of a read or a queued call; or NULL */
+    struct buf *body;                 /* NULL: it is queued without one */
     bool conducted;                   /* the conductor has it */
     bool ordered;                     /* the conductor's command for it is under way */
     struct buf *entry; /* its command, if the applier is to judge a refusal as FULL; or NULL */
@@ -112,6 +119,13 @@ struct order {
 struct reader {
     struct wire_client client; /* the connection; size 0: there was none yet */
     wire_time until;           /* no other client is served before this time */
+};
+
+/* The address of a connection whose calls a follower forwards. */
+struct far_client {
+    uint64_t connection;                /* a hash of the caller's id in FORWARD */
+    wire_time told_until;               /* at the follower: then it tells the leader again */
+    struct wire_client_address address; /* at the leader */
 };
 
 /* How much of the time the group was paused. */
@@ -172,6 +186,7 @@ struct api_request {
     uint64_t connection;                /* a hash of its client's id */
     struct smr_cost cost;               /* as estimated */
     bool has_turn;                      /* it has waited in the queue */
+    wire_time queue_time;               /* for so long */
     struct smr_traits traits;           /* of its body; zero if its kind has none */
     enum smr_reach reach;               /* whether other groups take part */
 };
@@ -252,6 +267,9 @@ struct api {
     struct smr_events events;       /* what happened lately */
     struct smr_steps steps;         /* of this thread */
     struct smr_lag_notices notices; /* keep the own proposer measuring */
+    struct smr_audit audit;         /* log lines that name a doer */
+    struct smr_activity *activity;  /* NULL: the machine holds no keys */
+    struct far_client far_clients[API_FAR_CLIENTS]; /* by connection */
     struct smr_counters counters;
 };
 
@@ -268,6 +286,11 @@ struct call *api_find_call(struct api *self, uint64_t tag);
 /* Answers and closes the call with that tag, if it is still open. */
 void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, uint64_t session,
                      struct buf *payload, struct smr_out *out);
+/* Counts a call for its client. */
+void api_note_activity(struct api *self, const struct smr_ended_call *call, struct smr_out *out);
+/* Logs the call's doer if it is an order. answer: empty before the call. */
+void api_audit_call(struct api *self, const struct call *call, struct span answer,
+                    struct smr_out *out);
 /* Answers all open calls, since this replica will not learn their results. */
 void api_doubt_all(struct api *self, struct smr_out *out);
 void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
@@ -280,9 +303,9 @@ void api_send_reply(struct api *self, const struct wire_client *client, uint64_t
 
 void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
                          struct smr_out *out);
-/* Hands a call on, queues it or refuses it. has_turn: it comes from the queue. */
-void api_take_request(struct api *self, wire_time now, const struct wire_message *m, bool has_turn,
-                      struct smr_out *out);
+/* Hands a call on, queues it or refuses it. queued_at: WIRE_NEVER unless it comes from the queue. */
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+                      wire_time queued_at, struct smr_out *out);
 /* Returns true if the message is addressed to this group and cluster. */
 bool api_means_us(const struct api *self, const struct wire_message *m);
 /* Returns true if this replica takes such calls now. */
@@ -423,8 +446,9 @@ void api_finish_preference(struct api *self, const struct api_result *result, st
 
 /* --- api_queue.c: calls that wait for their turn ---------------------------------------------- */
 
-/* Returns true, and frees the room that was kept, if the client was invited to send the request. */
-bool api_take_invitation(struct api *self, const struct api_request *request);
+/* If the client was invited to send the request, frees the room that was kept, and returns when the
+ * call was queued. Else returns WIRE_NEVER. */
+wire_time api_take_invitation(struct api *self, const struct api_request *request);
 /* Queues the request, or refuses it if the queue is full. Returns false if it may begin now. */
 bool api_queue(struct api *self, wire_time now, struct api_request *request, struct smr_out *out);
 /* Begins the calls whose turn has come. Call it after each round. */

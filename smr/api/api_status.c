@@ -106,6 +106,8 @@ void api_status_ask(struct api *self, wire_time now, const struct wire_message *
     ask->client_tag = m->status_ask.tag;
     wire_writer_clear(&ask->text);
     api_own_figures(self, now, &ask->text);
+    if ((m->status_ask.tag & WIRE_STATUS_ACTIVITY) != 0 && self->activity != NULL)
+        smr_activity_figures(self->activity, now, &m->client, &ask->text);
     for (int i = 0; i < SIBLINGS; i++) {
         if (!has_sibling(self, siblings[i]))
             continue;

@@ -63,7 +63,7 @@ static bool add(struct api *self, const struct wire_message *m, wire_time until)
 static void resume(struct api *self, wire_time now, struct waiting_call *call, struct smr_out *out)
 {
     if (api_admit(self, &call->message.client))
-        api_take_request(self, now, &call->message, false, out);
+        api_take_request(self, now, &call->message, WIRE_NEVER, out);
     buf_unref(&call->message.payload);
 }
 

@@ -105,6 +105,10 @@ static void answer(struct api *self, struct watch_entry *seat, const struct api_
 {
     struct watches *watches = &self->watches;
     api_reply(self, &seat->client, seat->client_tag, said, out);
+    api_note_activity(
+        self,
+        &(struct smr_ended_call){&seat->client, said->status, .answer = buf_span(said->payload)},
+        out);
     if (seat->parked)
         unlink_seat(watches, seat);
     seat->open = false;

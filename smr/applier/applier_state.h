@@ -122,10 +122,10 @@ struct applier {
     wire_time install_retry;    /* when to repeat INSTALL */
     bool pressed;               /* the API was told to refuse writes */
     bool starved;               /* the reason: the disk is too full for a larger checkpoint */
+    bool reads_first;           /* reads had the first turn when the API last made room */
     uint64_t scanned;           /* the machine's scanned_bytes, as it last said */
     uint64_t step_scanned;      /* of them, in this step */
     uint64_t call_scanned;      /* of them, for the call whose result is next */
-    bool reads_first;           /* reads had the first turn when the API last made room */
     wire_time gap;              /* between two writes, as the API was told; 0: none */
     uint64_t frozen_commands;   /* counters.applied_commands at the last freeze */
     wire_time checkpoint_took;  /* the last one */

@@ -75,6 +75,7 @@ def test_commands_of_the_runbook_run_and_mend_their_problems(place):
     """Entries without a cause run on a healthy cluster, which they must not harm."""
     with Machines(place, "abc") as machines:
         reader, typed = Reader(machines), set()
+        reader.type("madkv-client put billing/1 due; madkv-admin backup last-night; madkv-client delete billing/1")
         for heading, text in sections("runbook.md").items():
             commands = script(text, reader.shells)
             if heading in CAUSES:
@@ -84,6 +85,7 @@ def test_commands_of_the_runbook_run_and_mend_their_problems(place):
                 reader.type(commands)
                 reader.require_well()
             typed.add(commands)
+        reader.type("test $(madkv-client get billing/1) = due")
 
 
 @in_own_network

@@ -3,9 +3,11 @@
 QUEUE, REPEAT, INQUIRY = "smr/api/api_queue.c", "smr/api/api_repeat.c", "client/core/core_inquiry.c"
 
 OVERLOAD_MUTANTS: list[tuple[str, ...]] = [
-    ("overload: all clients share one turn", REPEAT, "span_of(client->bytes, client->size)", "span_of(client->bytes, 0)",
+    ("overload: all clients share one turn", REPEAT, "span_of(client->bytes, client->size)",
+     "span_of(client->bytes, 0)",
      "bursts"),
-    ("overload: calls of a client that has gone stay", QUEUE, "queued->call.kind != WIRE_CALL_CLOSE", "false", "bursts"),
+    ("overload: calls of a client that has gone stay", QUEUE, "queued->call.kind != WIRE_CALL_CLOSE", "false",
+     "bursts"),
     ("overload: call begins just before its timeout", QUEUE, "queued->timeout - now <", "queued->timeout + now <",
      "unit-smr"),
     ("overload: copy of a read gets the old answer", REPEAT, "call->copy_tag = request->message",

@@ -19,7 +19,7 @@ struct gather {
 struct gather *gather_of(struct client_cluster *cluster)
 {
     struct gather *self = wire_calloc(1, sizeof *self);
-    self->survey = (struct client_survey){cluster, GATHER_MAP_MS, GATHER_STATUS_MS, .wants_proof = true};
+    self->survey = (struct client_survey){cluster, GATHER_MAP_MS, GATHER_STATUS_MS, .wants = WIRE_STATUS_PROVE};
     return self;
 }
 
@@ -33,6 +33,7 @@ struct gather *gather_new(const struct gather_targets *targets)
         addresses[i] = targets->managers[i].text;
     struct gather *self = gather_of(client_cluster_open(&(struct client_net_config){.core = core}));
     self->own = self->survey.cluster;
+    self->survey.wants |= targets->wants_activity ? WIRE_STATUS_ACTIVITY : 0;
     self->survey.given = targets->servers;
     self->survey.given_count = targets->server_count;
     return self;
@@ -66,6 +67,7 @@ static struct picture *take_picture(struct gather *self)
     for (size_t i = 0; i < survey->count; i++)
         plan.addresses[i] = survey->nodes[i].address;
     struct picture *picture = picture_new(&plan, survey->answers);
+    picture->has_activity = (survey->wants & WIRE_STATUS_ACTIVITY) != 0;
     free(plan.addresses);
     return picture;
 }

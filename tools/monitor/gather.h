@@ -22,6 +22,7 @@ struct gather_targets {
     size_t server_count;                 /* 0: only the map tells */
     uint64_t cluster;                    /* the one to show; 0: the first that answers */
     bool takes_any_cluster;              /* it shows whichever cluster answers */
+    bool wants_activity;                 /* it also asks what clients do */
 };
 
 struct gather;

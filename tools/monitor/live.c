@@ -143,6 +143,7 @@ int live_screen(const struct live_settings *settings)
     struct live self = {.watch = watch_new(), .began = client_clock()};
     self.interval_ms = settings->interval_ms;
     screen_init(&self.screen, settings->interval_ms, settings->may_act);
+    self.screen.view = settings->shows_top ? SCREEN_TOP : SCREEN_OVERVIEW;
     if (!terminal_open()) {
         watch_free(&self.watch);
         wire_say("this terminal (TERM) is not known: --once, --stat and --json need none");

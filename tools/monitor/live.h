@@ -10,6 +10,7 @@ struct live_settings {
     struct gather_targets targets; /* whom to ask */
     uint64_t interval_ms;          /* between two pictures */
     bool may_act;                  /* --allow-admin */
+    bool shows_top;                /* --top */
 };
 
 /* First thing, before any thread: stop signals end the loops below, czmq's own handling is off. */

@@ -28,6 +28,7 @@ struct settings {
     uint64_t interval_ms;      /* --interval_ms */
     bool once;                 /* --once */
     bool json;                 /* --json */
+    bool top;                  /* --top */
     bool stat;                 /* --stat */
     bool events;               /* --events */
     bool allow_admin;          /* --allow-admin */
@@ -52,6 +53,9 @@ static const struct wire_flag flags[] = {
     CLIENT_KEY_FLAG,
     {.name = "once", .help = "print the state of the cluster once, as text", .on = &settings.once},
     {.name = "json", .help = "print the state of the cluster once, as a line of JSON", .on = &settings.json},
+    {.name = "top",
+     .help = "show the busiest clients and keys, and slow calls; also with --once or --json",
+     .on = &settings.top},
     {.name = "stat", .help = "print a line of figures after each interval", .on = &settings.stat},
     {.name = "events",
      .help = "print a line for each event; first those that the nodes remember",
@@ -119,6 +123,8 @@ static void check_modes(void)
     if (modes > 1)
         wire_flags_fail(&program, "once", "several modes",
                         "one of --once, --json, --stat, --events and --prometheus");
+    if (settings.top && modes > settings.once + settings.json)
+        wire_flags_fail(&program, "top", "another mode", "--once, --json or the full screen");
     if (settings.prometheus != NULL &&
         wire_address_parse(settings.prometheus, &address, &problem) != WIRE_OK)
         wire_flags_fail(&program, "prometheus", settings.prometheus, "%s", problem);
@@ -159,6 +165,8 @@ static int print_one(const struct gather_targets *targets)
     int status = picture->healthy ? WIRE_EXIT_OK : WIRE_EXIT_UNHEALTHY;
     if (settings.json)
         render_json(picture, &out);
+    else if (settings.top)
+        render_top_text(picture, &out);
     else
         render_text(picture, may_colour(), settings.log_dir, &out);
     if (!wire_print(wire_writer_span(&out))) {
@@ -180,11 +188,14 @@ int main(int argc, char **argv)
     client_key_take(&program);
     struct live_settings live = {.targets = take_targets(),
                                  .interval_ms = settings.interval_ms,
-                                 .may_act = settings.allow_admin};
+                                 .may_act = settings.allow_admin,
+                                 .shows_top = settings.top};
     wire_say_as("madkv-monitor", NULL);
     bool no_mode = !settings.stat && !settings.events && settings.prometheus == NULL;
-    if (settings.once || settings.json || (no_mode && !isatty(STDOUT_FILENO)))
+    live.targets.wants_activity = settings.top;
+    if (settings.once || settings.json || (no_mode && !isatty(STDOUT_FILENO)) || (settings.top && !terminal_is_fit()))
         return print_one(&live.targets);
+    live.targets.wants_activity = !settings.stat && !settings.events;
     live_begin();
     if (settings.prometheus != NULL)
         return live_prometheus(&live, settings.prometheus);

@@ -9,6 +9,7 @@
 #include "tools/monitor/compare.h"
 #include "tools/monitor/evidence.h"
 #include "tools/monitor/trouble.h"
+#include "wire/cluster/activity.h"
 
 /* --- words --------------------------------------------------------------------------------- */
 
@@ -153,10 +154,20 @@ static struct wire_ballot ballot_of(struct span figures)
     return (struct wire_ballot){.round = round.value, .replica = (wire_replica)leader.value};
 }
 
+static void sort_figures(struct picture_replica *replica, struct span figures)
+{
+    struct wire_reader in = wire_reader_of(figures);
+    struct wire_figure figure;
+    for (const uint8_t *begin = in.at; wire_figure_next(&in, &figure); begin = in.at) {
+        const bool is_activity = span_equal(figure.name, span_text(WIRE_ACTIVITY_FIGURE));
+        wire_write_raw(is_activity ? &replica->activity : &replica->figures, span_of(begin, (size_t)(in.at - begin)));
+    }
+}
+
 static void take_figures(struct picture_replica *replica, struct span figures)
 {
     struct picture_number admitted = find_number(figures, "acceptor.admitted");
-    wire_write_raw(&replica->figures, figures);
+    sort_figures(replica, figures);
     replica->role = role_of(figures);
     replica->is_full = find_number(figures, "log.full").value != 0;
     replica->is_low = find_number(figures, "log.low").value != 0 ||
@@ -510,8 +521,10 @@ void picture_free(struct picture **picture)
     if (self == NULL)
         return;
     for (size_t g = 0; g < self->group_count; g++) {
-        for (wire_replica r = 0; r < self->groups[g].replica_count; r++)
+        for (wire_replica r = 0; r < self->groups[g].replica_count; r++) {
             wire_writer_free(&self->groups[g].replicas[r].figures);
+            wire_writer_free(&self->groups[g].replicas[r].activity);
+        }
     }
     free(self->groups);
     free(self->troubles);

@@ -81,6 +81,7 @@ struct picture_replica {
     struct picture_number applied;       /* slots up to it are in its state */
     struct picture_number lag;           /* slots its state is behind what its group has chosen */
     struct wire_writer figures;          /* all it said: wire/base/figures.h, checked; owned */
+    struct wire_writer activity;         /* except for these figures (top.h); owned */
 };
 
 struct picture_group {
@@ -128,6 +129,7 @@ struct picture {
     bool is_unseen;                    /* no node has answered yet: the addresses may be wrong */
     bool servers_known;                /* else the managers gave no map, and servers may be missing */
     const char *map_problem;           /* why they gave none; NULL: they did, or there are none */
+    bool has_activity;                 /* the nodes were asked what clients do */
     bool notes_backups;                /* the managers can tell when the last complete one was made */
     struct picture_number backup_age_s; /* how long ago that was; unknown: they know of none */
     size_t partition_count;            /* groups of servers */

@@ -67,6 +67,11 @@ static bool covers(const char *prefix, struct span stem)
     return take(&stem, prefix);
 }
 
+bool wire_prefix_covers_key(const char *prefix, struct span key)
+{
+    return covers(prefix, key);
+}
+
 /* --- denials ---------------------------------------------------------------------------------- */
 
 /* Cuts a long key, and drops the bytes FF that fill the upper bound of a scan. */

@@ -22,6 +22,9 @@
  * it. */
 bool wire_prefix_ok(struct span text);
 
+/* Returns true if the prefix covers the key, and so all keys that begin with it. */
+bool wire_prefix_covers_key(const char *prefix, struct span key);
+
 /* Returns true if the client's prefix covers a body of the servers' machine. Else appends a
  * sentence for the client to `denial`, unless that is NULL. */
 bool wire_prefix_covers_kv(const struct wire_client *client, struct span body,

@@ -54,6 +54,7 @@ enum wire_right wire_right_of_kind(enum wire_call_kind kind)
     case WIRE_CALL_PREFER:
     case WIRE_CALL_KINDS:
     case WIRE_CALL_RECEIPT:
+    case WIRE_CALL_ADDRESS:
         break;
     }
     return WIRE_RIGHT_NODE;

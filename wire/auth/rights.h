@@ -38,7 +38,9 @@ struct wire_admission {
     /* Sets the client's right and prefix. Returns false if the node does not admit the client.
      * NULL: the node has no keys. */
     bool (*judge)(const void *context, struct wire_client *client);
-    const void *context; /* the first argument of `judge` */
+    /* Copies the name of a key. Returns false if the list lacks that key. NULL: likewise. */
+    bool (*name)(const void *context, struct span key_id, char *name, size_t room);
+    const void *context; /* the first argument of both */
 };
 
 /* As the list of clients spells it. */

@@ -44,9 +44,14 @@ void wire_figure_number_of(struct wire_writer *out, const char *prefix, const ch
 
 void wire_figure_text(struct wire_writer *out, const char *name, const char *text)
 {
+    wire_figure_bytes(out, name, span_text(text));
+}
+
+void wire_figure_bytes(struct wire_writer *out, const char *name, struct span text)
+{
     wire_write_array(out, 2);
     wire_write_bin(out, span_text(name));
-    wire_write_bin(out, span_text(text));
+    wire_write_bin(out, text);
 }
 
 /* The text with what stands for %b and %n, cut where it does not fit. */

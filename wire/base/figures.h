@@ -36,6 +36,7 @@ void wire_figure_number(struct wire_writer *out, const char *name, uint64_t numb
 void wire_figure_number_of(struct wire_writer *out, const char *prefix, const char *name,
                            uint64_t number);
 void wire_figure_text(struct wire_writer *out, const char *name, const char *text);
+void wire_figure_bytes(struct wire_writer *out, const char *name, struct span text);
 /* The figure `event.<role>.<number>` with the text "<age_ms> <kind> <text>". */
 void wire_figure_event(struct wire_writer *out, const char *role, uint64_t number,
                        const struct wire_figure_event *event);

@@ -33,7 +33,9 @@ enum wire_call_kind {
     /* Never ordered: see wire/log/inquiry.h. Programs up to commit 996026f say MALFORMED. */
     WIRE_CALL_INQUIRY,
     /* Only in a FORWARD: the follower has received a large answer of `number` bytes. */
-    WIRE_CALL_RECEIPT
+    WIRE_CALL_RECEIPT,
+    /* Only in a FORWARD: the payload is the address of the connection whose id has the hash `session`. */
+    WIRE_CALL_ADDRESS
 };
 
 /* Marks that a client may add to a kind, if the group runs QuePaxa (client/core/core_hedge.c). */

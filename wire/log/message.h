@@ -96,6 +96,19 @@ struct wire_generations {
 /* The highest slot that a message can hold. No peer has that snapshot, so each living one denies it and names its own. */
 #define WIRE_SNAPSHOT_PROBE (UINT64_MAX / 2)
 
+#define WIRE_MAPPED_IPV4 "\0\0\0\0\0\0\0\0\0\0\377\377" /* an IPv4 address follows (RFC 4291) */
+
+/* The far end of a connection, in network byte order. Port 0: it is unknown. */
+struct wire_client_address {
+    uint8_t host[16]; /* IPv6 */
+    uint8_t port[2];
+};
+
+static inline int wire_client_port(const struct wire_client_address *address)
+{
+    return address->port[0] << 8 | address->port[1];
+}
+
 /* The routing id of a client's connection. The transport knows it, so only forwarded calls encode it. */
 struct wire_client {
     uint8_t size;                            /* bytes used; 0: no client */
@@ -106,6 +119,7 @@ struct wire_client {
     bool is_forwarded;                       /* the connection is at a follower (smr/api/api_forward.c) */
     uint8_t hedge;                           /* the marks HEDGED and URGENT, which the API took off this call's kind */
     char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
+    struct wire_client_address address;      /* only for people; no message encodes it */
     uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
 };
 
@@ -296,6 +310,8 @@ struct wire_client {
 /* With this bit in the tag, a leader also orders an empty command (smr/api/api_health.c). The message has no field for it,
  * because released programs return any tag, but refuse or misread another field. */
 #define WIRE_STATUS_PROVE ((uint64_t)1 << 63)
+/* With this one, the answer also says what clients do (wire/cluster/activity.h). */
+#define WIRE_STATUS_ACTIVITY ((uint64_t)1 << 62)
 /* Payload: figures (wire/base/figures.h). */
 #define WIRE_STATUS_FIELDS(F) F(u64, tag)
 
@@ -632,7 +648,7 @@ struct wire_message {
     };
     struct buf *payload; /* the second frame, or NULL; owned with the message */
 };
-static_assert(sizeof(struct wire_message) <= 360, "each call copies several messages: put large fields into a payload");
+static_assert(sizeof(struct wire_message) <= 392, "each call copies several messages: put large fields into a payload");
 
 /* Why an acceptor would or would not promise (ASKED). */
 enum wire_verdict {

@@ -6,6 +6,7 @@
 #include "tests/unit/support/test.h"
 #include "tools/monitor/view/columns.h"
 #include "tools/monitor/view/screen.h"
+#include "wire/cluster/activity.h"
 
 static struct canned canned;
 static struct watch *watch;
@@ -80,7 +81,7 @@ static void assert_has(const char *drawn, const char *expected)
 static const char HEALTHY[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
     "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
-    "[1 Overview] 2 Replicas  3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
+    " [1 Overview] 2 Replicas 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
     "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
@@ -101,11 +102,11 @@ static const char HEALTHY[] =
     "\n"
     "\n"
     "\n"
-    "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
+    "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char TROUBLE[] =
     "NOT HEALTHY: s0.1 does not answer                                       00:16:44\n"
     "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
-    "[1 Overview] 2 Replicas  3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
+    " [1 Overview] 2 Replicas 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
     "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
@@ -126,11 +127,11 @@ static const char TROUBLE[] =
     "\n"
     "\n"
     "\n"
-    "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
+    "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char REPLICAS[] =
     "NOT HEALTHY: s0.1 does not answer                                       00:16:44\n"
     "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
-    " 1 Overview [2 Replicas] 3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
+    " 1 Overview [2 Replicas] 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "NODE    STATE         ROLE          LAG   QUEUE  FSYNC99  MEMORY    CPU   UPTIME\n"
     "m.0     up            LEADER          0       -   639 us   12 MB     0%      12s\n"
@@ -151,11 +152,11 @@ static const char REPLICAS[] =
     "\n"
     "\n"
     "\n"
-    "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
+    "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char LATENCY[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
     "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
-    " 1 Overview  2 Replicas [3 Latency] 4 Storage  5 Events  6 Clients  7 Chain\n"
+    " 1 Overview 2 Replicas [3 Latency] 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "s0 (2 of 3, up and down for the others): the last 10 s\n"
     "CALLS                      COUNT     P50     P99  .....1ms..32ms.1s...\n"
@@ -176,11 +177,11 @@ static const char LATENCY[] =
     "\n"
     "\n"
     "\n"
-    "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
+    "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char STORAGE[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
     "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
-    " 1 Overview  2 Replicas  3 Latency [4 Storage] 5 Events  6 Clients  7 Chain\n"
+    " 1 Overview 2 Replicas 3 Latency [4 Storage] 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "NODE    RECORDS  STORED    DISK    FREE  FULL     LOG    CKPT  WRITE/S  FSYNC99\n"
     "m.0           -       -  2.0 MB   80 MB   20%       -       -        -   639 us\n"
@@ -201,7 +202,7 @@ static const char STORAGE[] =
     "\n"
     "\n"
     "\n"
-    "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
+    "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 /* clang-format on */
 
 TEST_CASE("monitor screen", "screen", .setup = begin, .teardown = end);
@@ -490,4 +491,20 @@ TEST(test_grid_sparkline_and_bar)
     wire_write_raw(&out, span_of("", 1));
     assert_screen((const char *)out.data, "\u2582\u2585\u2588\n");
     grid_free(&grid);
+}
+
+TEST(test_top_adds_replicas_up_and_shows_keys_as_text)
+{
+    for (uint8_t i = 0; i < 40; i++) {
+        const struct wire_activity key = {WIRE_ACTIVITY_KEY, .key = {3, false, {0xc3, 0xa9, i / 2}}, .numbers = {1000u * i}};
+        wire_activity_encode(&key, &canned.answers[i % 2 == 0 ? S01 : S12].figures);
+    }
+    take(0);
+    type("8");
+    assert_has(draw(), "KEY\n      77        0        0  \\xc3\\xa9\\x13\n");
+    screen_press(&screen, SCREEN_KEY_END);
+    assert_has(draw(), "\\x00\n   AGO");
+    type("/x0a");
+    screen_press(&screen, SCREEN_KEY_ENTER);
+    assert_has(draw(), "KEY\n      41        0        0  \\xc3\\xa9\\x0a\n   AGO");
 }

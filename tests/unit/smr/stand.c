@@ -303,6 +303,14 @@ wire_slot stand_drop(struct stand *stand)
     return take(stand, SMR_DROP, "a drop")->upto;
 }
 
+void stand_said(struct stand *stand, const char *text)
+{
+    while (stand->seen < stand->out.count && stand->out.effects[stand->seen].kind != SMR_SAY)
+        stand->seen++;
+    ck_assert_uint_lt(stand->seen, stand->out.count);
+    ck_assert(span_begins(buf_span(stand->out.effects[stand->seen++].say.line), span_text(text)));
+}
+
 void stand_nothing(const struct stand *stand)
 {
     char text[300];

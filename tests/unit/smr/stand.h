@@ -87,6 +87,8 @@ const struct wire_hard_state *stand_put_state(struct stand *stand);
 wire_slot stand_cut(struct stand *stand);
 /* ... or a drop: the last slot that stays. */
 wire_slot stand_drop(struct stand *stand);
+/* Passes over effects up to the next line for people, which must begin with that text. */
+void stand_said(struct stand *stand, const char *text);
 /* Nothing is left to look at. */
 void stand_nothing(const struct stand *stand);
 /* Does not look at the rest. */

@@ -410,6 +410,7 @@ TEST_CASE("api", "orders", .setup = setup_admin, .teardown = teardown_stand);
 TEST(test_api_hands_orders_on_one_at_a_time)
 {
     give_order(WIRE_ADMIN_MOVE_LEADER, 4);
+    stand_said(stand, "audit: a client at (unknown) orders a transfer of leadership to s");
     const struct wire_message *m =
         stand_sent(stand, WIRE_MESSAGE_ADMIN, WIRE_ROLE_PROPOSER, 0);
     ck_assert_uint_eq(m->admin.replica, 2);
@@ -421,6 +422,7 @@ TEST(test_api_hands_orders_on_one_at_a_time)
                            .admin_done = {.tag = tag, .outcome = WIRE_ADMIN_DONE}));
     assert_order_done(4, WIRE_ADMIN_DONE, 2);
     give_order(WIRE_ADMIN_CHECKPOINT, 6);
+    stand_said(stand, "audit: a client at (unknown) orders a checkpoint");
     ck_assert_uint_gt(
         stand_sent(stand, WIRE_MESSAGE_ADMIN, WIRE_ROLE_APPLIER, 0)->admin.tag, tag);
     stand_feed(stand, FROM(PROPOSER, 0, ADMIN_DONE,

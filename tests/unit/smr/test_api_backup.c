@@ -44,6 +44,7 @@ TEST_CASE("api_backup", "api_backup", .setup = setup, .teardown = teardown);
 TEST(test_api_hands_a_backups_questions_and_its_pieces_on)
 {
     ask("a", 7);
+    stand_said(api, "audit: a client at (unknown) reads all data");
     const struct wire_message *m =
         stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
     ck_assert_uint_eq(m->snapshot_ask.snapshot, 5);
@@ -63,6 +64,7 @@ TEST(test_new_disk_that_only_asks_for_an_offer_keeps_no_other_one_waiting)
                          .snapshot_denied = {.snapshot = WIRE_SNAPSHOT_PROBE}));
     stand_forget(api);
     ask("b", 7);
+    stand_said(api, "audit: a client at (unknown) reads all data");
     stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
 }
 
@@ -76,9 +78,11 @@ TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
     answer(true);
     stand_forget(api);
     ask("b", 7);
+    stand_said(api, "audit: a client at (unknown) reads all data");
     stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
     api->now += 3 * WIRE_SECOND;
     ask("a", 7);
+    stand_said(api, "audit: a client at (unknown) reads all data");
     stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
 }
 

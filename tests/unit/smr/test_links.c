@@ -183,3 +183,39 @@ TEST(test_small_calls_pass_all_large_ones_but_the_oldest)
     buf_unref(&batch);
     smr_calls_free(&queue);
 }
+
+static struct smr_traits describe_order(struct span body)
+{
+    return (struct smr_traits){.kind = describe(body).kind, .right = WIRE_RIGHT_ADMIN};
+}
+
+static void name_order(struct span body, struct span answer, struct wire_writer *out)
+{
+    wire_write_raw(out, answer.size == 0 ? body : answer);
+}
+
+TEST(test_leader_knows_the_address_of_a_forwarded_caller)
+{
+    static const struct smr_machine_ops machine = {.describe = describe_order,
+                                                   .name_order = name_order};
+    const struct smr_config config = stand_config(3);
+    struct wire_message m = FROM_CLIENT(text_buf("word"),
+                                        .kind = WIRE_CALL_WRITE | WIRE_CALL_FORWARDED),
+                        sent[2];
+    m.client.address = (struct wire_client_address){{[10] = 255, 255, 10, 0, 0, 7}, {0, 80}};
+    start_api(1, 1);
+    stand_forget(stand);
+    stand_feed(stand, m);
+    for (int i = 0; i < 2; i++) {
+        sent[i] = stand->out.effects[i].message;
+        sent[i].forward.caller.address = (struct wire_client_address){0};
+        buf_ref(sent[i].payload);
+    }
+    stand_free(stand);
+    stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
+                           .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
+    stand_feed(stand, sent[0]);
+    stand_feed(stand, sent[1]);
+    stand_said(stand, "audit: a client at 10.0.0.7:80 word");
+}

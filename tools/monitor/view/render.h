@@ -35,6 +35,7 @@
 
 #include "tools/monitor/picture.h"
 #include "tools/monitor/watch.h"
+#include "wire/cli/json.h"
 
 #define RENDER_COLUMNS 80 /* no line of the text is longer */
 
@@ -43,6 +44,9 @@
 void render_text(const struct picture *picture, bool colour, const char *log_dir,
                  struct wire_writer *out);
 void render_json(const struct picture *picture, struct wire_writer *out);
+/* What clients do (top.h): as tables, whose lines may be longer, and as the member "top". */
+void render_top_text(const struct picture *picture, struct wire_writer *out);
+void render_top_json(const struct picture *picture, struct json *json);
 /* A line of what changes, and the heading for it. */
 void render_stat_heading(struct wire_writer *out);
 void render_stat(const struct watch *watch, struct wire_writer *out);

@@ -131,6 +131,8 @@ void render_json(const struct picture *picture, struct wire_writer *out)
         json_known_member(&json, "backup_age_s", picture->backup_age_s.known, picture->backup_age_s.value);
     if (picture->engine_count > 0)
         write_engines(&json, picture);
+    if (picture->has_activity)
+        render_top_json(picture, &json);
     json_close(&json, '}');
     wire_write_raw(out, span_text("\n"));
 }

@@ -6,8 +6,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/top.h"
 #include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
+#include "wire/auth/keys.h"
 #include "wire/cli/words.h"
 
 static void add_head(struct wire_writer *out, const char *name, const char *type, const char *help)
@@ -368,6 +370,41 @@ static void add_engines(const struct picture *picture, struct wire_writer *out)
     }
 }
 
+/* --- clients ---------------------------------------------------------------------------------- */
+
+/* Only listed credentials get a label, since addresses have no bound. */
+static void add_clients_of(const struct picture_replica *replica, const char *name, int index, struct wire_writer *out)
+{
+    struct wire_reader in = wire_reader_of(wire_writer_span(&replica->activity));
+    struct wire_activity record;
+    char labels[160], node[64];
+    while (top_next_record(&in, &record)) {
+        if (record.kind != WIRE_ACTIVITY_CLIENT || !wire_list_name_ok(span_text(record.name)))
+            continue;
+        snprintf(labels, sizeof labels, "%s,client=\"%s\"", label_node(replica, node), record.name);
+        add_sample(out, name, labels, (double)record.totals[index]);
+    }
+}
+
+static void add_clients(const struct picture *picture, struct wire_writer *out)
+{
+    static const char *const metrics[WIRE_ACTIVITY_NUMBERS][2] = {
+        {"madkv_client_calls_total", "Calls of the credential that the label names."},
+        {"madkv_client_received_bytes_total", "Bytes of that credential's calls."},
+        {"madkv_client_sent_bytes_total", "Bytes of the answers to that credential."},
+        {"madkv_client_deletes_total", "Keys that the credential has deleted."},
+        {"madkv_client_conflicts_total", "The credential's calls whose condition did not hold."},
+        {"madkv_client_refusals_total", "The credential's calls that lacked a right, or met a full disk or a busy server."},
+    };
+    for (int i = 0; i < WIRE_ACTIVITY_NUMBERS; i++) {
+        add_head(out, metrics[i][0], "counter", metrics[i][1]);
+        for (size_t g = 0; g < picture->group_count; g++) {
+            for (wire_replica r = 0; r < picture->groups[g].replica_count; r++)
+                add_clients_of(&picture->groups[g].replicas[r], metrics[i][0], i, out);
+        }
+    }
+}
+
 void render_metrics(const struct picture *picture, struct wire_writer *out)
 {
     add_head(out, "madkv_healthy", "gauge", "1: there is no madkv_problem.");
@@ -382,5 +419,6 @@ void render_metrics(const struct picture *picture, struct wire_writer *out)
     add_groups(picture, out);
     add_replicas(picture, out);
     add_latencies(picture, out);
+    add_clients(picture, out);
     add_engines(picture, out);
 }

@@ -170,7 +170,7 @@ static void press_command(struct screen *self, int key)
     if (key >= '1' && key < '1' + SCREEN_NODE)
         show(self, (enum screen_view)(key - '1'));
     else if (key == '\t')
-        show(self, self->view >= SCREEN_CHAIN ? SCREEN_OVERVIEW : self->view + 1);
+        show(self, self->view >= SCREEN_TOP ? SCREEN_OVERVIEW : self->view + 1);
     else if (key == '?' || key == 'h')
         show(self, SCREEN_HELP);
     else if (key == 'q')
@@ -302,7 +302,7 @@ static void draw_tabs(const struct screen *self, struct grid *grid)
     for (int view = 0; view < SCREEN_NODE; view++) {
         bool shown = (int)self->view == view;
         column = grid_printf(grid, 2, column, shown ? GRID_CHOSEN : GRID_FAINT,
-                             shown ? "[%d %s]" : " %d %s ", view + 1, titles[view]);
+                             shown ? " [%d %s]" : " %d %s", view + 1, titles[view]);
     }
     column = 0;
     if (self->view >= SCREEN_NODE)
@@ -337,7 +337,7 @@ static void draw_last_row(const struct screen *self, struct grid *grid)
     else
         grid_put(
             grid, row, 0, GRID_FAINT,
-            "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help  q");
+            "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help  q");
 }
 
 /* Rows for a table of replicas: all of them, or those of chains from head to tail. */
@@ -394,6 +394,9 @@ static void draw_view(const struct view *view)
         break;
     case SCREEN_EVENTS:
         view_events(view);
+        break;
+    case SCREEN_TOP:
+        view_top(view);
         break;
     case SCREEN_NODE:
         view_node(view);

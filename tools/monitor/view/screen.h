@@ -26,6 +26,7 @@
     X(EVENTS, "Events")                                                                            \
     X(CLIENTS, "Clients")                                                                          \
     X(CHAIN, "Chain")                                                                              \
+    X(TOP, "Top")                                                                                  \
     X(NODE, "Node")                                                                                \
     X(HELP, "Help")
 

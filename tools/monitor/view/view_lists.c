@@ -111,7 +111,7 @@ void view_node(const struct view *view)
 void view_help(const struct view *view)
 {
     static const char *const lines[] = {
-        "1..7, Tab      the views: 1 overview, 2 replicas, 3 latency, 4 storage, ...",
+        "1..8, Tab      the views; 8 has the busiest clients and keys, and slow calls",
         "up, down, j k  choose a line; PgUp, PgDn, Home, End",
         "Enter          all figures of the chosen node; Esc leads back",
         "s, left right  sort by the next column; S: back to the given order; r: reverse",

@@ -16,6 +16,7 @@ struct view {
 void view_overview(const struct view *view);
 void view_latency(const struct view *view);
 void view_events(const struct view *view);
+void view_top(const struct view *view);
 void view_node(const struct view *view);
 void view_help(const struct view *view);
 
