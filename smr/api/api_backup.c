@@ -28,7 +28,7 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
             .peer = self->self.replica, .snapshot = m->snapshot_ask.snapshot, .busy = true};
         return;
     }
-    if (now >= self->reader.until && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
+    if (!is_served(self, &m->client) && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
         smr_audit_order(&self->audit, now, &m->client, span_text("reads all data of this replica"),
                         out);
     self->reader = (struct reader){.client = m->client, .until = now + SILENCE};
