@@ -29,6 +29,14 @@ def scrape(address):
     return None
 
 
+def require_metrics(cluster, reader):
+    address = nobody()
+    with running(cluster.command("madkv-monitor", "--key_file", reader, "--prometheus", address)):
+        samples = wait_until("scraped", lambda: scrape(address))
+    for name, expected in (("deletes", 2400), ("conflicts", 20), ("refusals", 1)):
+        require(sum(int(count) for kind, count in samples if kind == name) >= expected, f"{name}: {samples}")
+
+
 def test_team_is_named_in_views_metrics_and_logs_but_sees_only_itself(place):
     directory, madkv = make_keys(place), python_module()
     add_billing(directory).succeeded()
@@ -47,11 +55,7 @@ def test_team_is_named_in_views_metrics_and_logs_but_sees_only_itself(place):
         require(seen["clients"][0]["name"] == "billing" and "foreign" in str(seen), seen)
         require(f" {SHOWN}\n" in text and "secret" not in text + str(seen), text)
         require(own["keys"][0]["key"] == SHOWN and not re.search("foreign|admin|reader", str(own)), own)
-        address = nobody()
-        with running(cluster.command("madkv-monitor", "--key_file", reader, "--prometheus", address)):
-            samples = wait_until("scraped", lambda: scrape(address))
-        for name, expected in (("deletes", 2400), ("conflicts", 20), ("refusals", 1)):
-            require(sum(int(count) for kind, count in samples if kind == name) >= expected, f"{name}: {samples}")
+        require_metrics(cluster, reader)
         keys("add", directory, "shop", "read", "--manager_addrs", cluster.manager_addrs).succeeded()
         keys("remove", directory, "billing", "--manager_addrs", cluster.manager_addrs).succeeded()
         run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "checkpoint"]).succeeded()

@@ -153,7 +153,8 @@ def overload(loads: Results, caption: str) -> str:
     return table(["load", "clients", "work, to the best point", "the same of etcd", "bytes a call, to the first point",
                   "another client's longest write, s", "a server's own memory, MB", "normal again after, s"],
                  (row(*load) for load in loads.items()),
-                 f"{caption}\nIn {sum(harms)} of {len(harms)} runs the other client lost its lock, or a leader changed.")
+                 f"{caption}\nIn {sum(harms)} of {len(harms)} runs the other client lost its lock, "
+                 "or a leader changed.")
 
 
 FAULTS = {"kill": "killed", "cut": "cut off", "pause200": "pauses for 200 ms of 250",
@@ -220,7 +221,8 @@ def curves(index: int, name: str, stores: Results) -> Iterable[str]:
     """A vertical stroke goes from the slowest run of a point to the fastest."""
     left = CURVES_MARGIN + CURVES_WIDTH * (index % CURVES_A_ROW)
     bottom = CURVES_HEIGHT * (index // CURVES_A_ROW + 1) - 20
-    scale = CURVE_HEIGHT / max(run["tput"] for points in stores.values() for cell in points.values() for run in cell["runs"])
+    scale = CURVE_HEIGHT / max(run["tput"] for points in stores.values() for cell in points.values()
+                               for run in cell["runs"])
     yield f'<text x="{left}" y="{bottom - CURVE_HEIGHT - 24}" font-weight="bold">{name}</text>'
     yield f'<path d="M{left} {bottom}h{POINT_GAP * (len(stores["madkv"]) - 1)}" stroke="{UNEQUAL}"/>'
     for store, points in stores.items():

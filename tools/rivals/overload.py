@@ -30,6 +30,7 @@ MIB = 1 << 20
 
 @dataclasses.dataclass(frozen=True)
 class Load:
+    """One panel of the plot."""
     clients: int  # at the first point
     call: str     # as a YCSB property names it
     records: int = 10_000
@@ -37,14 +38,18 @@ class Load:
     flags: tuple[str, ...] = ()
     partitions: int = 1
     connects_first: bool = False  # thousands of clients would need most of the run for that
-    fits_etcd: bool = True  # our generator can make it for etcd
+
+    @property
+    def fits_etcd(self) -> bool:
+        """Our generator can make it for etcd."""
+        return self is not WATCHERS and "--pipeline" not in self.flags
 
 
-WATCHERS = Load(20, "update", 100, 100, fits_etcd=False)
+WATCHERS = Load(20, "update", 100, 100)
 LOADS = {
     "small reads": Load(100, "read", connects_first=True),
     "small writes": Load(100, "update", connects_first=True),
-    "small writes, 64 in flight each": Load(20, "update", flags=("--pipeline", "64"), fits_etcd=False),
+    "small writes, 64 in flight each": Load(20, "update", flags=("--pipeline", "64")),
     "reads of 1 MiB": Load(8, "read", 50, MIB),
     "writes of 1 MiB": Load(8, "update", 50, MIB),
     "scans of up to 100 KB": Load(10, "scan"),
@@ -71,7 +76,8 @@ def start(make: Callable[[], Any], load: Load) -> Iterator[Subject]:
     with tempfile.NamedTemporaryFile("w") as workload, make() as store:
         shares = {"read": 0, "update": 0, load.call: 1}
         print(*(f"{call}proportion={share}" for call, share in shares.items()), "requestdistribution=uniform",
-              "maxscanlength=100", "fieldcount=1", f"fieldlength={load.value_bytes}", sep="\n", file=workload, flush=True)
+              "maxscanlength=100", "fieldcount=1", f"fieldlength={load.value_bytes}",
+              sep="\n", file=workload, flush=True)
         flags: tuple[str, ...] = ("--workload", workload.name, "--records", str(load.records), *load.flags)
         if not load.connects_first:
             flags += ("--burst",)
@@ -103,7 +109,7 @@ def time_write(client: Any) -> float:
 
 
 def time_recovery(subject: Subject, clients: int, client: Any) -> float:
-    """Kills a crowd amid its calls, and returns the time until a small write is quick. Watchers have ended so already."""
+    """Kills a crowd amid its calls, and returns the time until a small write is quick. Watchers have ended."""
     if subject.load is not WATCHERS:
         command = subject.store.command("madkv-bench", *subject.flags, "--clients", str(clients))
         with contextlib.suppress(subprocess.TimeoutExpired):
@@ -123,8 +129,10 @@ def run_madkv(subject: Subject, clients: int, seconds: float) -> Run:
         before = loopback_bytes()
         with at_work(lambda: waits.append(time_write(client)), 0.1), \
                 at_work(lambda: memory.extend(own_bytes(cluster.pid(name)) for name in cluster.servers), 0.1):
-            run = run_watchers(subject, clients, seconds) if subject.load is WATCHERS else subject.run(clients, seconds)
-        run.update(bytes_per_op=(loopback_bytes() - before) / run["answered"], other_s=max(waits), own_bytes=max(memory))
+            run = (run_watchers(subject, clients, seconds) if subject.load is WATCHERS
+                   else subject.run(clients, seconds))
+        run.update(bytes_per_op=(loopback_bytes() - before) / run["answered"], other_s=max(waits),
+                   own_bytes=max(memory))
         if clients == subject.load.clients * FACTORS[-1]:
             run["recovery_s"] = time_recovery(subject, clients, client)
         run["is_harmed"] = lock.lost or any(cluster.leader(name.split(".")[0]) != name for name in leaders)
