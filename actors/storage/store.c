@@ -398,6 +398,7 @@ bool store_is_idle(const struct store *self)
 
 void store_note_failure(const struct store *self, int code)
 {
+    wire_say_begin_exit();
     lock_note(LOCK_LOG_FAILED);
     wire_warn("log: the commit in %s failed: %s; exiting: repair the disk, then start again", self->path,
               mdb_strerror(code));

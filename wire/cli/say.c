@@ -25,6 +25,8 @@ static char speaker[NAME_BYTES] = "madkv";
 static char node[NAME_BYTES]; /* its name, if it is one */
 static enum wire_layout layout;
 static atomic_bool fleeting_shown; /* the terminal's last line is to be cleared */
+static atomic_bool is_exiting;
+static _Thread_local bool ends_process;
 
 /* Bytes that snprintf left in a room of `room`, without the NUL. */
 static size_t fitted(int printed, size_t room)
@@ -112,8 +114,16 @@ void wire_say_in(enum wire_layout given)
     layout = given;
 }
 
+void wire_say_begin_exit(void)
+{
+    ends_process = true;
+    atomic_store(&is_exiting, true);
+}
+
 void wire_say(const char *format, ...)
 {
+    if (atomic_load(&is_exiting) && !ends_process)
+        return;
     va_list arguments;
     va_start(arguments, format);
     say_ending(WIRE_LEVEL_INFO, '\n', format, arguments);
@@ -150,6 +160,7 @@ void wire_say_gated(struct wire_say_gate *gate, wire_time now, const char *forma
 
 void wire_say_die(int status, const char *format, ...)
 {
+    wire_say_begin_exit();
     va_list arguments;
     va_start(arguments, format);
     say_ending(WIRE_LEVEL_ERROR, '\n', format, arguments);

@@ -20,6 +20,8 @@ void wire_say_in(enum wire_layout layout);
 void wire_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same of something that a person may have to mend. */
 void wire_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* This thread is about to say why the process ends. Other threads' plain lines stop, so that the reason stays last. */
+void wire_say_begin_exit(void);
 
 /* Progress: on a terminal a line that the next one takes the place of, elsewhere nothing. */
 void wire_say_fleeting(const char *format, ...) __attribute__((format(printf, 1, 2)));
