@@ -79,7 +79,7 @@ class Moment:
         asked = [event["fields"] for event in self.step if event.get("type") == "record"]
         named = re.search(r"slot (\d+)", self.last("caption")["text"])
         slot = int(named[1]) if named else asked[0]["slot"]
-        return [fields["step"] for fields in asked if fields["slot"] == slot][-1] == 4 + int(phase)
+        return max(fields["step"] for fields in asked if fields["slot"] == slot) == 4 + int(phase)
 
     def flushes_first(self, node: str, kind: str) -> bool:
         """Its disk got the ballot in this step, and no later than its message left."""

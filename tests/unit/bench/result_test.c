@@ -95,6 +95,7 @@ TEST(test_json_is_one_line_of_all_figures)
               "\"value_size\":100,\"seconds\":2.000,"
               "\"tput\":2.0,\"ops\":4,\"avg_us\":25,\"min_us\":10,\"p50_us\":20,\"p99_us\":40,"
               "\"p999_us\":40,\"max_us\":40,\"errors\":1,\"missing\":0,"
+              "\"answered\":0,"
               "\"retries\":5,\"unstarted\":0,\"unanswered\":0,\"client_cpu_us_per_op\":10.0,"
               "\"partial\":false,\"by_op\":{"
               "\"READ\":{\"tput\":2.0,\"ops\":4,\"avg_us\":25,\"min_us\":10,\"p50_us\":20,"
