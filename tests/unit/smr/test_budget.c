@@ -377,7 +377,7 @@ TEST(test_large_answers_limit_conducted_calls_but_leave_room_for_their_parts)
     stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));
     const uint64_t tag = stand_find(api, WIRE_MESSAGE_READ)->read.tag;
     stand_feed(api, FROM(APPLIER, 0, RESULT, .result = {.tag = tag},
-                         .payload = buf_new(COUNTING_LARGE_BYTES, &fill)));
+                         .payload = buf_new((size_t)8 * COUNTING_LARGE_BYTES, &fill)));
     stand_feed(api, FROM_CLIENT(text_buf("qq"), .kind = WIRE_CALL_READ));
     ck_assert_uint_eq(smr_api_open_calls(api->role), 500);
     stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));
