@@ -8,7 +8,6 @@
 enum {
     SAMPLED_IN_FULL = 256, /* the first calls of each second; ... */
     SAMPLE_EVERY = 32,     /* ... of the others one in so many */
-    CALL_BYTES = 1024,     /* a call weighs as much as so many bytes */
     SLOW_CALLS = 32,       /* are kept, and at most so many of each second */
 };
 
@@ -81,8 +80,9 @@ static size_t count_caller(struct callers *callers, uint64_t id, const struct sa
                            uint64_t times)
 {
     const struct smr_ended_call *call = sample->call;
-    const size_t place = smr_tally_add(&callers->tally, sample->now, id,
-                                       times * (CALL_BYTES + call->body_bytes + call->answer.size));
+    const size_t place =
+        smr_tally_add(&callers->tally, sample->now, id,
+                      times * (WIRE_ACTIVITY_CALL_BYTES + call->body_bytes + call->answer.size));
     struct smr_tally_item *item = &callers->tally.items[place];
     if (item->hits == 1 || wire_client_port(&callers->by_place[place].address) == 0)
         callers->by_place[place] = wire_caller_of(call->client);

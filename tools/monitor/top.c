@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-enum { CALL_BYTES = 1024 }; /* a call weighs as much as so many bytes */
-
 /* A later version may send further kinds. */
 bool top_next_record(struct wire_reader *in, struct wire_activity *record)
 {
@@ -77,8 +75,8 @@ static double score_of(const struct wire_activity *record)
     const uint64_t *numbers = record->numbers;
     if (record->kind == WIRE_ACTIVITY_SLOW_CALL)
         return -(double)numbers[WIRE_SLOW_AGE];
-    return (double)(CALL_BYTES * numbers[WIRE_ACTIVITY_CALLS] + numbers[WIRE_ACTIVITY_BYTES_IN] +
-                    numbers[WIRE_ACTIVITY_BYTES_OUT]);
+    return (double)(WIRE_ACTIVITY_CALL_BYTES * numbers[WIRE_ACTIVITY_CALLS] +
+                    numbers[WIRE_ACTIVITY_BYTES_IN] + numbers[WIRE_ACTIVITY_BYTES_OUT]);
 }
 
 struct top top_of(const struct picture *picture, enum wire_activity_kind kind)

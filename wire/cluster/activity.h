@@ -12,9 +12,10 @@
 #define WIRE_ACTIVITY_FIGURE "activity"
 
 enum {
-    WIRE_ACTIVITY_KEY_BYTES = 128, /* a longer key is cut */
-    WIRE_ACTIVITY_TEXT_BYTES = 64, /* with the NUL */
-    WIRE_ACTIVITY_PER_S = 1000,    /* a rate of one a second */
+    WIRE_ACTIVITY_KEY_BYTES = 128,   /* a longer key is cut */
+    WIRE_ACTIVITY_TEXT_BYTES = 64,   /* with the NUL */
+    WIRE_ACTIVITY_PER_S = 1000,      /* a rate of one a second */
+    WIRE_ACTIVITY_CALL_BYTES = 1024, /* in a ranking, a call weighs as much as so many bytes */
 };
 
 enum wire_activity_kind {
