@@ -23,3 +23,6 @@ test('move-model', move_model, timeout: 300, suite: 'models')
 # Likewise of a key with a TTL that moves while the two log times go on independently.
 expiry_model = executable('expiry-model', 'expiry_model.c', dependencies: [wire_dep])
 test('expiry-model', expiry_model, timeout: 120, suite: 'models')
+
+# Likewise of a snapshot over two partitions, beside writes, a transaction and an expiry.
+test('snapshot-model', executable('snapshot-model', 'snapshot_model.c'), suite: 'models')
