@@ -79,6 +79,8 @@ static void hear(struct conductor *self, const struct client_done *done)
         known_hear_decision(self, part, done);
     else if (part->deal->phase == DEAL_LOOKS)
         look_hear(self, part, done);
+    else if (part->deal->phase == DEAL_MARKS)
+        snapshot_hear(self, part, done);
     else
         deal_hear(self, part, done);
 }
@@ -104,6 +106,7 @@ void conductor_drop_request(struct conductor *self, struct txn_request *request)
     if (request->deal != NULL)
         request->deal->request = NULL;
     parts_free(&request->parts);
+    buf_unref(&request->views);
     free(request->keys);
     free(request);
 }
@@ -121,11 +124,25 @@ void conductor_answer(struct conductor *self, struct txn_request *request, enum 
     conductor_drop_request(self, request);
 }
 
+void conductor_answer_read(struct conductor *self, struct txn_request *request,
+                           struct wire_read_answer answer)
+{
+    if (!request->parts.is_read_call) {
+        conductor_answer(self, request, WIRE_STATUS_OK, answer.checked);
+        return;
+    }
+    if (request->parts.read.mode == WIRE_READ_OPEN)
+        answer.snapshot = buf_span(request->views);
+    wire_writer_clear(&self->body);
+    wire_read_answer_encode(&answer, &self->body);
+    conductor_answer(self, request, WIRE_STATUS_OK, wire_writer_span(&self->body));
+}
+
 /* Answers as the older program would, if it led this partition. */
 void conductor_refuse(struct conductor *self, struct txn_request *request)
 {
-    conductor_answer(self, request,
-                     request->parts.needs_ranges ? WIRE_STATUS_MALFORMED : WIRE_STATUS_WRONG_GROUP,
+    const bool is_unknown = request->parts.needs_ranges || request->parts.is_read_call;
+    conductor_answer(self, request, is_unknown ? WIRE_STATUS_MALFORMED : WIRE_STATUS_WRONG_GROUP,
                      span_of(NULL, 0));
 }
 
@@ -172,6 +189,8 @@ static void receive_call(struct conductor *self, const struct wire_message *m)
     request->reads = m->conduct.reads;
     request->since = request->heard = request->due = self->now;
     parts_init(&request->parts, m->payload);
+    if (request->parts.has_ranges || request->parts.is_read_call)
+        request->way = READ_SNAPSHOT;
     TAILQ_INSERT_TAIL(&self->requests, request, link);
     self->request_count++;
 }
@@ -209,7 +228,8 @@ static void receive_leadership(struct conductor *self, const struct wire_message
     while (request != NULL) {
         struct txn_request *next = TAILQ_NEXT(request, link);
         struct deal *deal = request->deal;
-        bool stays = deal != NULL && (deal->phase == DEAL_DECIDES || deal->phase == DEAL_LOOKS);
+        bool stays = deal != NULL && (deal->phase == DEAL_DECIDES || deal->phase == DEAL_LOOKS ||
+                                      deal->phase == DEAL_MARKS);
         if (!stays) {
             conductor_answer(self, request, WIRE_STATUS_NOT_LEADER, span_of(NULL, 0));
             if (deal != NULL)
@@ -263,14 +283,16 @@ static void begin_request(struct conductor *self, struct txn_request *request)
         return;
     }
     conductor_divide(self, request);
-    if (request->reads && is_all_here(self, &request->parts)) {
+    if (request->reads && !request->parts.is_read_call && is_all_here(self, &request->parts)) {
         conductor_doubt_table(self);
         conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         return;
     }
-    if (request->reads && !request->looked && !request->parts.has_ranges &&
-        look_begin(self, request))
+    if (request->reads && request->way != READ_LOCKED) {
+        if (!(request->way == READ_TWICE ? look_begin : snapshot_begin)(self, request))
+            conductor_try_again(self, request);
         return;
+    }
     request->waits = false;
     if (!self->leads)
         conductor_answer(self, request, WIRE_STATUS_NOT_LEADER, span_of(NULL, 0));
@@ -427,6 +449,7 @@ static void conductor_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "deals.silent", self->silent);
     wire_figure_number(out, "deals.abandoned", self->abandoned);
     wire_figure_number(out, "deals.looked", self->looked);
+    wire_figure_number(out, "deals.locked_reads", self->locked_reads);
     wire_figure_number(out, "deals.settled", self->settled);
     wire_histogram_figures(&self->call_us, "stage.deal_us", out);
     mover_figures(self->mover, now, out);

@@ -27,8 +27,9 @@
  *   - If a part stays prepared here for 50 ms, the conductor asks its home for the decision (HOW).
  *
  * A LOOK changes nothing, and usually needs no log: the conductor reads all partitions twice. If no
- * version has changed, all values held at one moment in between. After three comparisons it runs a
- * read-only deal instead, and at once for a range or an absent key: a key may have come and gone.
+ * version has changed, all values held at one moment in between. After three comparisons it takes a
+ * snapshot instead (conductor_snapshot.c), and at once for a READ, a range or an absent key: a key
+ * may have come and gone. If writers keep that uncertain, it runs a read-only deal.
  * Such a deal locks all keys, and each participant confirms at END that it held them until then.
  *
  * The conductor splits a call by this replica's newest table (server/coordinator/topology.h). A

@@ -48,8 +48,12 @@ void deal_free(struct conductor *self, struct deal *deal)
     self->deal_count--;
     if (deal->request != NULL)
         deal->request->deal = NULL;
-    for (size_t i = 0; i < deal->part_count; i++)
+    if (deal->partner != NULL)
+        deal->partner->partner = NULL;
+    for (size_t i = 0; i < deal->part_count; i++) {
         buf_unref(&deal->parts[i].answer);
+        buf_unref(&deal->parts[i].previous);
+    }
     free(deal);
 }
 
@@ -80,7 +84,7 @@ static void check(const struct deal *deal)
     assert(deal->phase != DEAL_DECIDES || (request != NULL && !request->reads));
     assert(!deal->yes || (deal->phase == DEAL_ENDS && request == NULL));
     assert(!deal->forgets || deal->yes);
-    if (deal->phase == DEAL_LOOKS || deal->phase == DEAL_ASKS)
+    if (deal->phase == DEAL_LOOKS || deal->phase == DEAL_MARKS || deal->phase == DEAL_ASKS)
         return; /* they lock nothing */
     for (size_t i = 0; i < deal->part_count; i++)
         check_part(deal, &deal->parts[i]);
@@ -105,7 +109,7 @@ static void begin(struct conductor *self, struct txn_request *request, uint64_t 
     }
     deal->patient = patient;
     deal->reservation = reservation;
-    deal->may_decide = !is_member;
+    deal->may_decide = !is_member && request->parts.read.mode != WIRE_READ_OPEN;
     deal->request = request;
     request->deal = deal;
     wait_watch_soon(self);
@@ -116,7 +120,9 @@ void deal_begin(struct conductor *self, struct txn_request *request)
 {
     uint64_t number = ++self->number;
     request->tries++;
-    self->number += request->is_reservation ? WIRE_MEMBERS_MAX : 0;
+    self->locked_reads += request->reads;
+    if (request->reads || request->is_reservation)
+        number = wire_locker_number(number);
     begin(self, request, number, request->is_reservation ? number : 0);
 }
 
@@ -200,7 +206,8 @@ static void answer_read(struct conductor *self, struct deal *deal)
     struct parts_answer answers[PARTS_ANSWERS_MAX];
     wire_writer_clear(&self->inner);
     parts_answer_all(&deal->request->parts, answers, deal_answers(deal, answers), &self->inner);
-    conductor_answer(self, deal->request, WIRE_STATUS_OK, wire_writer_span(&self->inner));
+    conductor_answer_read(self, deal->request,
+                          (struct wire_read_answer){.checked = wire_writer_span(&self->inner)});
 }
 
 static void give_up(struct deal *deal)
@@ -316,6 +323,9 @@ static void pump_tries(struct conductor *self, struct deal *deal)
         said += part->state == PART_SAID;
         busy = part->state == PART_SAID && part->said == WIRE_TRIED_BUSY;
     }
+    if (!busy && said == deal->part_count && deal->request->reads && !deal->may_decide &&
+        deal->partner == NULL)
+        deal->may_decide = !snapshot_begin(self, deal->request);
     if (busy || (said == deal->part_count && deal->may_decide))
         conclude(self, deal);
 }
@@ -331,6 +341,8 @@ void deal_pump(struct conductor *self, struct deal *deal)
         pump_ends(self, deal);
     else if (deal->phase == DEAL_LOOKS)
         look_pump(self, deal);
+    else if (deal->phase == DEAL_MARKS)
+        snapshot_pump(self, deal);
 }
 
 void deal_drop(struct conductor *self, struct deal *deal)

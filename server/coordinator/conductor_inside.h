@@ -5,7 +5,8 @@
  *     conductor_deal.c   two-phase commit: TRY, DECIDE, END
  *     conductor_wait.c   timeouts: silent partitions, clients that are gone
  *     conductor_reserve.c  transactions on hot keys share their locks
- *     conductor_look.c   reads without locks
+ *     conductor_look.c   reads without locks, by reading twice
+ *     conductor_snapshot.c  reads without locks, by a snapshot
  *     conductor_known.c  recovery: reigns, unfinished commits, parts that stay prepared
  *
  * A `txn_request` is a client's call, and a `deal` one attempt at it. A deal has a `part` for each
@@ -28,7 +29,7 @@ enum {
     CALLS_MAX = WIRE_API_CONDUCTED_MAX, /* clients' requests under way; more get BUSY */
     DEALS_MAX = 1024,    /* deals, with those that still send END; more have to wait */
     PATIENT_FROM = 4,    /* the first attempt whose TRYs are patient */
-    LOOKS_MAX = 3,       /* comparisons of a read before it takes locks */
+    LOOKS_MAX = 3,       /* comparisons of a read before it takes a snapshot */
     MEMBERSHIPS_MAX = 8, /* then a request runs alone, which always ends */
     SEEN_MAX = 1024,     /* prepared parts remembered from one DEALS to the next */
 };
@@ -48,7 +49,7 @@ enum {
 
 /* The purpose of an RPC. */
 enum rpc_kind {
-    RPC_PART,     /* TRY, END, LOOK or HOW; the rpc is in a struct part */
+    RPC_PART,     /* TRY, END, a read or HOW; the rpc is in a struct part */
     RPC_LIST,     /* DEALS, to the own partition */
     RPC_FORGET,   /* FORGET, to the own partition */
     RPC_PING,     /* finds out whether a partition answers */
@@ -64,6 +65,9 @@ struct rpc {
     uint64_t term;      /* the conductor's term when it was sent */
 };
 
+/* The ways to read, from the cheapest on. A read that fails goes on with the next one. */
+enum read_way { READ_TWICE, READ_SNAPSHOT, READ_LOCKED };
+
 /* A client's call. */
 struct txn_request {
     TAILQ_ENTRY(txn_request) link; /* in self->requests, oldest first */
@@ -72,7 +76,8 @@ struct txn_request {
     wire_time since;               /* when it came */
     wire_time heard;               /* when its client last showed that it waits */
     wire_time due;                 /* when the next attempt begins, if none is under way */
-    bool looked;                   /* the read without locks was tried */
+    enum read_way way;             /* of its next attempt, if it reads */
+    struct buf *views;             /* of its snapshot, or NULL */
     bool waits;                    /* it waits for a reign to begin */
     unsigned tries;                /* attempts so far */
     struct deal *deal;             /* the attempt under way, or NULL */
@@ -92,6 +97,7 @@ struct reservation {
 
 enum deal_phase {
     DEAL_LOOKS,    /* reads all parts twice, without locks */
+    DEAL_MARKS,    /* takes a snapshot, or reads one */
     DEAL_TRIES,    /* phase one: waits for the votes */
     DEAL_DECIDES,  /* waits until DECIDE is applied */
     DEAL_RESERVES, /* a reservation has all its locks, and waits for its members */
@@ -104,7 +110,7 @@ enum part_state {
     PART_ASKED,  /* the answer to TRY, LOOK or HOW is awaited */
     PART_SAID,   /* the RPC has ended; `said` has the vote */
     PART_ENDING, /* the answer to END is awaited */
-    PART_ENDED,  /* it needs no END, or no further one */
+    PART_ENDED,  /* it needs no END, or no further one; in MARKS: it is left out */
 };
 
 struct part {
@@ -116,7 +122,8 @@ struct part {
     enum wire_tried said;  /* its vote; BUSY if it gave none */
     uint64_t try_id;       /* of a patient TRY: its name in a WITHDRAW */
     wire_time prepared_by; /* if it holds locks, it took them by this time */
-    struct buf *answer;    /* to TRY or LOOK, or NULL */
+    struct buf *answer;    /* to TRY or a read, or NULL */
+    struct buf *previous;  /* in MARKS: the answer of the round before */
 };
 
 struct deal {
@@ -126,14 +133,18 @@ struct deal {
     struct txn_request *request; /* NULL: no client waits for this attempt */
     bool patient;                /* sends its TRYs in order, and they wait for locks */
     uint64_t reservation;        /* as in TRY */
-    bool may_decide;             /* false while an earlier member of its reservation lacks votes */
+    bool may_decide;             /* false while it waits for an earlier member, or for marks */
     bool yes;                    /* in ENDS: it committed */
     bool forgets;                /* in ENDS: FORGET follows when all parts have ended */
     bool failed;                 /* a participant refused TRY; in LOOKS: a key was absent */
-    unsigned looks;              /* in LOOKS: how often all parts were read */
+    unsigned looks;              /* in LOOKS and MARKS: how often all parts were read */
     bool changed;                /* in LOOKS: a key differs from the previous reading */
-    size_t part_count;           /* how many */
-    struct part parts[];         /* by partition, ascending */
+    enum wire_read_mode round;   /* in MARKS: the mode of its RPCs, ... */
+    wire_time round_since;       /* ... since this time */
+    wire_time round_due;         /* then late partitions are left out; or WIRE_NEVER */
+    struct deal *partner; /* links a read that holds locks with the MARKS that it waits for */
+    size_t part_count;    /* how many */
+    struct part parts[];  /* by partition, ascending */
 };
 
 /* How promptly a partition answers. */
@@ -198,7 +209,7 @@ struct conductor {
 
     struct wire_writer body, inner; /* scratch */
     struct parts_room room;         /* likewise */
-    uint64_t decided, busy, silent, abandoned, looked, reserved,
+    uint64_t decided, busy, silent, abandoned, looked, locked_reads, reserved,
         settled;                   /* counters: see conductor_figures */
     struct wire_histogram call_us; /* duration of requests */
 };
@@ -212,6 +223,9 @@ void conductor_divide(const struct conductor *self, struct txn_request *request)
 /* Answers the client, and frees the request. That of a reservation only loses its deal. */
 void conductor_answer(struct conductor *self, struct txn_request *request, enum wire_status status,
                       struct span answer);
+/* Likewise for a LOOK or a READ. It adds the snapshot that the request has opened. */
+void conductor_answer_read(struct conductor *self, struct txn_request *request,
+                           struct wire_read_answer answer);
 /* Likewise, if a participant is too old for the request. */
 void conductor_refuse(struct conductor *self, struct txn_request *request);
 /* Detaches the request from its deal, and schedules the next attempt after a pause. */
@@ -280,6 +294,20 @@ void reserve_free_all(struct conductor *self);
 bool look_begin(struct conductor *self, struct txn_request *request);
 void look_pump(struct conductor *self, struct deal *look);
 void look_hear(struct conductor *self, struct part *part, const struct client_done *done);
+/* These also serve a deal in MARKS. This one detaches it from its request. It frees the deal unless
+ * an RPC is under way: the last reply does. */
+void look_end(struct conductor *self, struct deal *look);
+/* Ends it, and the request goes on at once in the next way. */
+void look_give_up(struct conductor *self, struct deal *look);
+/* Returns true if it can take that outcome of an RPC. Else it ends, and sees to its request. */
+bool look_goes_on(struct conductor *self, struct deal *look, const struct client_done *done,
+                  bool is_usable);
+
+/* --- conductor_snapshot.c --- */
+/* As look_begin. If the request has a deal, that holds its locks, and only the marks are taken. */
+bool snapshot_begin(struct conductor *self, struct txn_request *request);
+void snapshot_pump(struct conductor *self, struct deal *deal);
+void snapshot_hear(struct conductor *self, struct part *part, const struct client_done *done);
 
 /* --- conductor_known.c --- */
 /* Forgets the reign and the progress of recovery, after a change of leadership. */

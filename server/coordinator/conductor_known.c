@@ -4,7 +4,7 @@
  *   - As coordinator it begins a reign, sends END for each commit record, and logs FORGET when all
  *     participants have confirmed.
  *   - As participant it asks for the decision (HOW) on each part that is prepared in two lists in
- *     a row, and ends that part itself.
+ *     a row, and ends that part itself. If the home is silent, it aborts a part that only locks.
  *
  * A partition that has never coordinated a transaction logs nothing for this. */
 #include "server/coordinator/conductor_inside.h"
@@ -167,9 +167,11 @@ void known_hear_decision(struct conductor *self, struct part *part, const struct
 {
     struct deal *deal = part->deal;
     enum wire_decision decision = WIRE_DECISION_UNDECIDED;
-    if (done->outcome != CLIENT_OK ||
-        wire_decision_decode(buf_span(done->result), &decision) != WIRE_OK ||
-        decision == WIRE_DECISION_UNDECIDED) {
+    if (done->outcome != CLIENT_OK && wire_deal_only_locks(&deal->name)) {
+        decision = WIRE_DECISION_NO;
+    } else if (done->outcome != CLIENT_OK ||
+               wire_decision_decode(buf_span(done->result), &decision) != WIRE_OK ||
+               decision == WIRE_DECISION_UNDECIDED) {
         deal_free(self, deal);
         return;
     }

@@ -1,6 +1,7 @@
 /* Atomic reads without locks, by double collect: the conductor reads all partitions twice. If no
  * version has changed, all values held at one moment between the two readings. A key that is absent
- * has no version and may have come and gone, so such a read takes locks. See conductor_inside.h. */
+ * has no version and may have come and gone, so such a read takes a snapshot. Any replica
+ * that answers reads can serve this way, and so can older programs. See conductor_inside.h. */
 #include "server/coordinator/conductor_inside.h"
 
 bool look_begin(struct conductor *self, struct txn_request *request)
@@ -8,15 +9,13 @@ bool look_begin(struct conductor *self, struct txn_request *request)
     struct deal *look = deal_new(self, &(struct wire_deal){0}, DEAL_LOOKS, &request->parts.all);
     if (look == NULL)
         return false;
-    request->looked = true;
     request->deal = look;
     look->request = request;
     look_pump(self, look);
     return true;
 }
 
-/* Detaches the look from its request. Frees it unless an RPC is under way: the last reply does. */
-static void end(struct conductor *self, struct deal *look)
+void look_end(struct conductor *self, struct deal *look)
 {
     bool waits = false;
     if (look->request != NULL)
@@ -28,11 +27,11 @@ static void end(struct conductor *self, struct deal *look)
         deal_free(self, look);
 }
 
-/* The request goes on at once as a read-only transaction. */
-static void fall_back_to_locks(struct conductor *self, struct deal *look)
+void look_give_up(struct conductor *self, struct deal *look)
 {
+    look->request->way++;
     look->request->due = self->now;
-    end(self, look);
+    look_end(self, look);
 }
 
 /* Returns 1 if the LOOK was sent, 0 if it cannot be sent now, -1 if the part has too many keys. */
@@ -60,7 +59,7 @@ static void answer(struct conductor *self, struct deal *look)
     parts_answer_looks(&look->request->parts, answers, look->part_count, &self->inner);
     self->looked++;
     conductor_answer(self, look->request, WIRE_STATUS_OK, wire_writer_span(&self->inner));
-    end(self, look);
+    look_end(self, look);
 }
 
 /* After each reading of all parts. Returns true if another reading is needed. */
@@ -72,7 +71,7 @@ static bool conclude(struct conductor *self, struct deal *look)
         return false;
     }
     if (look->failed || look->looks > LOOKS_MAX) {
-        fall_back_to_locks(self, look);
+        look_give_up(self, look);
         return false;
     }
     look->changed = false;
@@ -89,7 +88,7 @@ static bool ask_parts(struct conductor *self, struct deal *look)
         struct part *part = &look->parts[i];
         int asked = part->state == PART_IDLE ? ask_part(self, look, part) : 1;
         if (asked < 0)
-            fall_back_to_locks(self, look);
+            look_give_up(self, look);
         if (asked <= 0)
             return false;
         said += part->state == PART_SAID;
@@ -100,7 +99,7 @@ static bool ask_parts(struct conductor *self, struct deal *look)
 void look_pump(struct conductor *self, struct deal *look)
 {
     if (look->request == NULL)
-        end(self, look); /* it may have no RPC under way whose reply would free it */
+        look_end(self, look); /* it may have no RPC under way whose reply would free it */
     else if (ask_parts(self, look) && conclude(self, look))
         ask_parts(self, look);
 }
@@ -155,33 +154,40 @@ static bool has_room(const struct conductor *self, const struct deal *look, size
     return bytes <= (size_t)WIRE_UNTAKEN_BYTES;
 }
 
+bool look_goes_on(struct conductor *self, struct deal *look, const struct client_done *done,
+                  bool is_usable)
+{
+    struct txn_request *request = look->request;
+    const bool is_old =
+        done->reason == CLIENT_REASON_REFUSED || done->reason == CLIENT_REASON_OLDER;
+    if (is_usable && has_room(self, look, done->result->size))
+        return true;
+    /* The values do not fit one answer, or the partition knows only locks. */
+    if (!is_usable && !request->parts.is_read_call &&
+        (done->outcome == CLIENT_OK || (is_old && look->phase == DEAL_MARKS))) {
+        look_give_up(self, look);
+        return false;
+    }
+    if (conductor_has_moved(done)) {
+        request->tries++;
+        conductor_try_again(self, request);
+    } else if (is_old) {
+        conductor_refuse(self, request);
+    } else {
+        if (!is_usable)
+            conductor_doubt_table(self);
+        conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
+    }
+    look_end(self, look);
+    return false;
+}
+
 void look_hear(struct conductor *self, struct part *part, const struct client_done *done)
 {
     struct deal *look = part->deal;
     if (look->request == NULL) {
-        end(self, look);
-    } else if (conductor_has_moved(done)) {
-        look->request->looked = false;
-        look->request->tries++;
-        conductor_try_again(self, look->request);
-        end(self, look);
-    } else if (!is_whole(done)) {
-        /* The partition is silent or knows no LOOK, or the values do not fit one answer. */
-        bool is_old = done->reason == CLIENT_REASON_REFUSED || done->reason == CLIENT_REASON_OLDER;
-        if (done->outcome == CLIENT_OK) {
-            fall_back_to_locks(self, look);
-            return;
-        }
-        conductor_doubt_table(self);
-        if (is_old)
-            conductor_refuse(self, look->request);
-        else
-            conductor_answer(self, look->request, WIRE_STATUS_BUSY, span_of(NULL, 0));
-        end(self, look);
-    } else if (!has_room(self, look, done->result->size)) {
-        conductor_answer(self, look->request, WIRE_STATUS_BUSY, span_of(NULL, 0));
-        end(self, look);
-    } else {
+        look_end(self, look);
+    } else if (look_goes_on(self, look, done, is_whole(done))) {
         look->changed |=
             !is_still_so(buf_span(part->answer), buf_span(done->result), &look->failed);
         buf_unref(&part->answer);

@@ -34,6 +34,9 @@ void parts_init(struct parts *self, struct buf *body)
                            .check = {.guard_count = guards, .effect_count = effects},
                            .has_ranges = wire_check_has_ranges(&check),
                            .needs_ranges = call.needs_ranges};
+    self->is_read_call = call.op == WIRE_KV_READ;
+    if (self->is_read_call)
+        self->read = wire_read_of(call.value);
     self->check.guards =
         wire_alloc(guard_bytes + effect_bytes + (guards + effects) * sizeof(uint16_t));
     self->check.effects = (struct wire_effect *)(self->check.guards + guards);

@@ -6,7 +6,7 @@
 #define MADKV_SERVER_PARTS_H
 
 #include "wire/base/buf.h"
-#include "wire/kv/deal.h"
+#include "wire/kv/snapshot.h"
 #include "wire/base/slots.h"
 
 /* As the owner of a range: each partition that has hash slots gets it (parts_range.h). */
@@ -23,6 +23,8 @@ struct parts_check {
 struct parts {
     struct buf *body;           /* the client's; one reference */
     struct parts_check check;   /* what it says; points into body */
+    bool is_read_call;          /* it is a READ, ... */
+    struct wire_read read;      /* ... which says this; else zero */
     bool has_ranges;            /* among its guards and effects */
     bool needs_ranges;          /* as in struct wire_kv_call */
     uint16_t *guard_owners;     /* the partition of each guard's key, or PARTS_EVERY */
@@ -31,7 +33,7 @@ struct parts {
     uint64_t *shares;           /* with PARTS_EVERY: by partition, the hash of its slots */
 };
 
-/* body: a CHECK or LOOK that decodes. Takes a reference. */
+/* body: a CHECK, LOOK or READ that decodes. Takes a reference. */
 void parts_init(struct parts *self, struct buf *body);
 /* Finds the owners of its keys by that table and rule, anew for each attempt. */
 void parts_divide(struct parts *self, const struct wire_table *table, bool tags);

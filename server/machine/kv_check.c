@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "server/machine/kv_range.h"
 #include "server/store/kv_value.h"
+#include "server/store/kv_view.h"
 #include "wire/log/feature.h"
 
 /* A pair as it is before the command. Zero: no pair was read yet. */
@@ -36,9 +37,13 @@ static void look(struct kv_store *store, struct span key, struct before *before)
 {
     if (before->key.size > 0 && span_equal(before->key, key))
         return;
-    if (look_at_prepared(store, key, before))
+    if (store->view == NULL && look_at_prepared(store, key, before))
         return;
-    *before = (struct before){.key = key, .found = kv_store_find(store, key, true)};
+    *before = (struct before){.key = key};
+    if (store->view == NULL)
+        before->found = kv_store_find(store, key, true);
+    else
+        before->found.is_there = kv_view_get(store, key, &before->found.value);
     if (before->found.is_there)
         before->value = kv_value_read(before->found.value, &before->head);
 }
@@ -212,6 +217,26 @@ enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_
                                       uint64_t version, struct kv_check_room *room, size_t *which)
 {
     return plan_effects(store, check, version, &(struct before){0}, room, which);
+}
+
+bool kv_check_vote(struct kv_store *store, const struct wire_check *part, uint64_t version,
+                   struct kv_check_room *room)
+{
+    size_t guards = part->guard_count;
+    size_t which = kv_check_broken(store, part);
+    wire_writer_clear(&room->checked);
+    wire_writer_clear(&room->items);
+    kv_check_add_guards(store, part, which, &room->items);
+    enum wire_check_outcome outcome = WIRE_CHECK_NOT_HELD;
+    size_t items = guards;
+    if (which == guards) {
+        outcome = kv_check_plan(store, part, version, room, &which);
+        items = outcome == WIRE_CHECK_HELD ? guards + part->effect_count : 0;
+    }
+    wire_checked_begin(&room->checked, outcome, which, items);
+    if (items > 0)
+        wire_write_raw(&room->checked, wire_writer_span(&room->items));
+    return outcome == WIRE_CHECK_HELD;
 }
 
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,

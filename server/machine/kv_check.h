@@ -48,6 +48,9 @@ void kv_check_add_guards(struct kv_store *store, const struct wire_check *check,
  * effect *which has failed. */
 enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_check *check,
                                       uint64_t version, struct kv_check_room *room, size_t *which);
+/* Returns true if the part can commit. Fills in room->checked with its answer, and room->plans. */
+bool kv_check_vote(struct kv_store *store, const struct wire_check *part, uint64_t version,
+                   struct kv_check_room *room);
 /* Returns the value that an effect writes. It is valid until the next use of the store. */
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
                            struct kv_plan *plan);

@@ -80,27 +80,6 @@ static struct span settle_keys(const struct kv_dealing *self)
     return wire_writer_span(keys);
 }
 
-/* Returns true if the part can commit. Fills in room->checked with its answer, and room->plans. */
-static bool judge_part(const struct kv_dealing *self)
-{
-    struct kv_check_room *room = self->room;
-    size_t guards = self->part->guard_count;
-    size_t which = kv_check_broken(self->store, self->part);
-    wire_writer_clear(&room->checked);
-    wire_writer_clear(&room->items);
-    kv_check_add_guards(self->store, self->part, which, &room->items);
-    enum wire_check_outcome outcome = WIRE_CHECK_NOT_HELD;
-    size_t items = guards;
-    if (which == guards) {
-        outcome = kv_check_plan(self->store, self->part, self->version, room, &which);
-        items = outcome == WIRE_CHECK_HELD ? guards + self->part->effect_count : 0;
-    }
-    wire_checked_begin(&room->checked, outcome, which, items);
-    if (items > 0)
-        wire_write_raw(&room->checked, wire_writer_span(&room->items));
-    return outcome == WIRE_CHECK_HELD;
-}
-
 /* Returns the locks of a reservation, encoded in room->stored. Fills in room->checked. */
 static struct span reserve_keys(const struct kv_dealing *self)
 {
@@ -120,7 +99,7 @@ static struct span reserve_keys(const struct kv_dealing *self)
 static enum wire_tried vote(const struct kv_dealing *self, const struct wire_try *try)
 {
     struct kv_store *store = self->store;
-    if (!wire_try_reserves(try) && !judge_part(self))
+    if (!wire_try_reserves(try) && !kv_check_vote(store, self->part, self->version, self->room))
         return WIRE_TRIED_NO;
     struct span keys = wire_try_reserves(try) ? reserve_keys(self) : settle_keys(self);
     bool has_room = keys.size > 0 && kv_deals_have_room(&store->deals, keys.size, store->features);
@@ -288,8 +267,10 @@ void kv_deal_write_part(struct kv_store *store, const struct kv_prepared *prepar
 {
     struct wire_reader keys = wire_reader_of(prepared->keys);
     struct kv_prepared_key key;
+    store->undo.deal = prepared->deal;
     while (kv_prepared_next(&keys, &key))
         write_key(store, &key, room);
+    store->undo.deal = (struct wire_deal){0};
 }
 
 /* A member's END may overtake those of members that it depends on. They have committed, so their
@@ -330,6 +311,7 @@ void kv_deal_forget(const struct kv_dealing *self, struct span body, struct wire
     wire_forget_decode(body, deals, &count);
     for (size_t i = 0; i < count; i++)
         found |= kv_deals_forget(&self->store->deals, deals[i].reign, deals[i].number);
+    self->store->undo.forgotten_at = self->store->undo.place;
     answer_found(WIRE_KV_FORGET, found, answer);
 }
 

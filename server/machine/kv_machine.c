@@ -11,6 +11,7 @@
 #include "server/machine/kv_page.h"
 #include "server/machine/kv_parting.h"
 #include "server/machine/kv_range.h"
+#include "server/machine/kv_read.h"
 #include "server/machine/kv_review.h"
 #include "server/machine/kv_reach.h"
 #include "server/store/kv_store.h"
@@ -33,6 +34,7 @@ struct kv_machine {
     struct kv_sweep sweep;       /* of expired pairs; not part of the state */
     struct kv_waiters waiters;   /* questions of watchers; not part of the state */
     struct kv_parting parting;   /* calls whose keys would part; likewise */
+    struct kv_contenders contenders; /* transactions that take turns; likewise */
     bool is_purge_next;          /* the next chore is a PURGE, if there are foreign pairs; likewise */
     bool goes_on_purging;        /* the last chore is applied, and the next one is wanted at once; likewise */
     uint64_t watch_work;         /* bytes that answers to them have cost; likewise */
@@ -186,6 +188,25 @@ static enum wire_status run_check(struct kv_machine *self, const struct request 
 {
     kv_parting_count(&self->parting, &self->check, self->store.share.now.tags, self->store.now_ms);
     kv_check_run(&self->store, &self->check, request->version, &self->room, request->answer);
+    return WIRE_STATUS_OK;
+}
+
+static enum wire_status run_read(struct kv_machine *self, const struct request *request)
+{
+    const struct kv_reading reading = {&self->store, &self->contenders, &self->room, &request->call, &self->check};
+    if (request->call.op == WIRE_KV_READ)
+        kv_parting_count(&self->parting, &self->check, self->store.share.now.tags, self->store.now_ms);
+    return kv_read(&reading, request->answer);
+}
+
+static enum wire_status run_turn(struct kv_machine *self, const struct request *request)
+{
+    struct wire_turn turn = {0};
+    struct wire_turn_answer said;
+    wire_turn_decode(request->call.value, &turn);
+    if (!kv_contenders_ask(&self->contenders, &turn, self->store.asked_ms, &said))
+        return SMR_NOT_NOW;
+    wire_turn_answer_encode(&said, request->answer);
     return WIRE_STATUS_OK;
 }
 
@@ -395,7 +416,7 @@ static struct smr_traits kv_describe(struct span body)
     bool has_check = wire_kv_has_check(call.op);
     size_t copies = has_check ? kv_copy_count(&check) : 0;
     return (struct smr_traits){.kind = operations[call.op].kind,
-                               .operation = call.op,
+                               .operation = call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op,
                                .right = wire_right_of_kv(body),
                                .needs = wire_kv_needs(body) | (call.needs_ranges ? WIRE_FEATURE_RANGES : 0),
                                .wants = wanted_features(&call, &check),
@@ -404,6 +425,7 @@ static struct smr_traits kv_describe(struct span body)
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
                                .needs_review = kv_needs_review(&call, &check),
+                               .is_for_leader = wire_kv_is_local(call.op),
                                .may_starve = call.op == WIRE_KV_LOOK && call.needs_ranges,
                                .scan_weight = call.op == WIRE_KV_SCAN         ? WIRE_SCAN_PAGE_COUNT * KV_PAIR_WEIGHT
                                               : has_check && call.needs_ranges ? kv_ranges_weight(&check)
@@ -432,6 +454,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     machine->store.now_ms = moment->log_time_ms;
     kv_store_ask(&machine->store, moment->log_time_ms);
     kv_history_reach(&machine->store.history, place, kv_store_watched_hash(&machine->store));
+    kv_undo_advance(&machine->store.undo, place, moment->log_time_ms);
+    kv_contenders_tend(&machine->contenders, moment->log_time_ms);
     machine->is_awaited = false;
     if ((wire_kv_needs(body) & ~moment->features) != 0 ||
         wire_kv_call_decode_with(body, &request.call, &machine->check) != WIRE_OK || request.call.op == WIRE_KV_WATCH)
@@ -440,6 +464,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
         return WIRE_STATUS_MALFORMED;
     if (request.call.has_reservation && (moment->features & WIRE_FEATURE_HOT_KEYS) == 0)
         return WIRE_STATUS_MALFORMED;
+    if (wire_kv_is_local(request.call.op)) /* older programs refuse it, so it must change no more than that does */
+        return run(machine, &request);
     if (machine->store.share.now.phase == WIRE_PHASE_OFFERS)
         kv_move_tend(&machine->store);
     request.place = place;
@@ -462,8 +488,8 @@ static enum wire_status kv_query(void *self, uint64_t time_ms, struct span body,
     enum wire_kv_op op = request.call.op;
     kv_store_ask(store, time_ms);
     enum wire_status status = run(machine, &request);
-    machine->calls[op] -= op == WIRE_KV_WATCH && status == SMR_NOT_NOW; /* it is asked again */
-    if (!store->meets_end || wire_kv_operation(op)->family != WIRE_KV_FAMILY_DATA)
+    machine->calls[op] -= (op == WIRE_KV_WATCH || wire_kv_is_local(op)) && status == SMR_NOT_NOW; /* it is asked again */
+    if (!store->meets_end || (wire_kv_operation(op)->family != WIRE_KV_FAMILY_DATA && !wire_kv_is_local(op)))
         return status;
     machine->calls[op] -= status == WIRE_STATUS_OK; /* likewise */
     machine->is_awaited = true;
@@ -474,8 +500,15 @@ static bool kv_waits(void *self, struct span body)
 {
     struct kv_machine *machine = self;
     struct wire_kv_call call;
-    return wire_kv_call_decode_with(body, &call, &machine->check) == WIRE_OK &&
-           kv_turn_waits(&machine->store, &call, &machine->check, is_blocked(machine, &call));
+    struct wire_turn turn;
+    if (wire_kv_call_decode_with(body, &call, &machine->check) != WIRE_OK)
+        return false;
+    if (call.op == WIRE_KV_TURN && wire_turn_decode(call.value, &turn) == WIRE_OK)
+        return kv_contenders_delay(&machine->contenders, &turn, machine->store.now_ms);
+    wire_writer_clear(&machine->pairs);
+    if (wire_kv_is_local(call.op))
+        return kv_query(self, 0, body, &machine->pairs) == SMR_NOT_NOW;
+    return kv_turn_waits(&machine->store, &call, &machine->check, is_blocked(machine, &call));
 }
 
 static void kv_drop(void *self, struct span body)
@@ -510,6 +543,8 @@ static void kv_figures(const void *self, struct wire_writer *out)
     for (int op = 0; op < WIRE_KV_OPS; op++)
         wire_figure_number(out, operations[op].figure, machine->calls[op]);
     wire_figure_number(out, "kv.history_changes", machine->store.history.next - machine->store.history.first);
+    wire_figure_number(out, "kv.undo_bytes", machine->store.undo.bytes);
+    wire_figure_number(out, "kv.contenders", machine->contenders.count);
     wire_figure_number(out, "kv.wrong_group_calls", machine->wrong_group);
     kv_deals_figures(&machine->store.deals, machine->store.now_ms, out);
     wire_figure_number(out, "kv.open_deals", machine->store.deals.open_count);
@@ -519,6 +554,7 @@ static void kv_figures(const void *self, struct wire_writer *out)
 static void kv_destroy(void *self)
 {
     struct kv_machine *machine = self;
+    kv_contenders_tend(&machine->contenders, UINT64_MAX);
     kv_waiters_free(&machine->waiters);
     kv_store_clear(&machine->store);
     wire_writer_free(&machine->pairs);
@@ -535,6 +571,8 @@ static enum smr_urge urge_of(const struct kv_machine *machine)
 {
     enum smr_urge urge = machine->is_awaited ? SMR_URGE_READ : kv_sweep_urge(&machine->sweep, &machine->store);
     enum smr_urge purge = machine->goes_on_purging ? SMR_URGE_NOW : SMR_URGE_SOON;
+    if (urge == SMR_URGE_NONE && machine->contenders.waiting > 0)
+        urge = SMR_URGE_SOON; /* turns end by log time */
     return machine->store.share.is_purging && purge > urge ? purge : urge;
 }
 
@@ -543,7 +581,7 @@ static struct smr_summary kv_summarize(const void *self)
     enum { RECORD_BYTES = 32 }; /* beside its key and stored value: the hash, and its share of the index */
     const struct kv_machine *machine = self;
     const struct kv_store *store = &machine->store;
-    return (struct smr_summary){.turns = store->deals.turns,
+    return (struct smr_summary){.turns = store->deals.turns + machine->contenders.changes,
                                 .divisions = kv_share_is_special(&store->share) ? store->share.revision : 0,
                                 .urge = urge_of(self),
                                 .unsaved_bytes = kv_store_unsaved_bytes(store),

@@ -95,10 +95,11 @@ static void begin(struct kv_store *store, const struct wire_move *move)
     become(store, move->step == WIRE_MOVE_TAKE ? WIRE_PHASE_TAKES : WIRE_PHASE_OFFERS);
 }
 
-/* Ends the move. Watchers of its keys cannot resume from a place before this command. */
+/* Ends the move, and all snapshots. Watchers of its keys cannot resume from an earlier place. */
 static void pass_slots(struct kv_store *store, uint64_t place, enum wire_move_phase phase)
 {
     become(store, phase);
+    kv_undo_stop(&store->undo);
     kv_history_part(&store->history, place, &store->share.now.moving);
 }
 

@@ -1,6 +1,13 @@
 #include "server/machine/kv_range.h"
 
 #include "server/machine/kv_locks.h"
+#include "server/store/kv_view.h"
+
+static void visit_pairs(struct kv_store *store, const struct wire_bounds *bounds,
+                        smr_base_visit *visit, void *context)
+{
+    (store->view == NULL ? kv_store_scan : kv_view_scan)(store, bounds, visit, context);
+}
 
 static struct wire_range_pair pair_of(struct span key, struct span stored)
 {
@@ -28,7 +35,7 @@ static bool sum_pair(void *context, struct span key, struct span stored)
 struct wire_digest kv_range_digest(struct kv_store *store, const struct wire_range *guard)
 {
     struct summing summing = {.guard = guard};
-    kv_store_scan(store, &guard->bounds, sum_pair, &summing);
+    visit_pairs(store, &guard->bounds, sum_pair, &summing);
     return summing.digest;
 }
 
@@ -72,7 +79,7 @@ struct wire_bounds kv_range_scan(struct kv_store *store, const struct wire_range
 {
     struct scanning scanning = {wire_range_page_begin(scan, page), scanned};
     struct wire_bounds covered = scan->bounds;
-    kv_store_scan(store, &scan->bounds, add_pair, &scanning);
+    visit_pairs(store, &scan->bounds, add_pair, &scanning);
     if (scanning.page.ends_early)
         wire_bounds_end_at(&covered, last_key(wire_writer_span(page)));
     return covered;

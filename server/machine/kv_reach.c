@@ -1,6 +1,6 @@
 #include "server/machine/kv_reach.h"
 
-#include "wire/kv/check.h"
+#include "wire/kv/snapshot.h"
 #include "wire/kv/kv.h"
 #include "wire/cluster/map.h"
 
@@ -34,7 +34,7 @@ static bool is_apart_as_founded(const struct wire_check *check, struct span firs
 
 /* Returns true if the first key is here and another is not. Without the first key the call goes to
  * the machine, which refuses it. */
-static bool is_apart(const struct wire_check *check, struct span bytes)
+static bool is_apart(const struct wire_check *check, bool needs_all, struct span bytes)
 {
     const struct kv_division division = kv_division_decode(bytes);
     struct span key;
@@ -43,9 +43,8 @@ static bool is_apart(const struct wire_check *check, struct span bytes)
             return i > 0;
     struct wire_range range;
     for (size_t i = 0; wire_check_next_range(check, &i, &range);)
-        if (division.tags == 0 || !wire_bounds_have_one_tag(&range.bounds))
-            return wire_slots_count(&division.owned) < WIRE_HASH_SLOT_COUNT;
-    return false;
+        needs_all |= division.tags == 0 || !wire_bounds_have_one_tag(&range.bounds);
+    return needs_all && wire_slots_count(&division.owned) < WIRE_HASH_SLOT_COUNT;
 }
 
 enum smr_reach kv_reach(struct span body, uint32_t partitions, struct span division)
@@ -55,12 +54,14 @@ enum smr_reach kv_reach(struct span body, uint32_t partitions, struct span divis
     enum wire_kv_op op = wire_kv_op_of(body);
     /* These use the API's second quota, so that blocked writes cannot crowd out the calls that
      * unblock them. */
-    if (wire_kv_is_of_deals(op) || (wire_kv_is_of_moves(op) && op != WIRE_KV_COPY))
+    if (wire_kv_is_of_deals(op) || op == WIRE_KV_READ_PART ||
+        (wire_kv_is_of_moves(op) && op != WIRE_KV_COPY))
         return SMR_REACH_PART;
     if (!wire_kv_is_check(op) || (partitions == 1 && division.size == 0) ||
         wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return SMR_REACH_OWN;
-    bool apart = division.size == 0 ? is_apart_as_founded(&check, call.key, partitions)
-                                    : is_apart(&check, division);
+    const bool opens = op == WIRE_KV_READ && wire_read_of(call.value).mode == WIRE_READ_OPEN;
+    bool apart = division.size == 0 ? opens || is_apart_as_founded(&check, call.key, partitions)
+                                    : is_apart(&check, opens, division);
     return apart ? SMR_REACH_OTHERS : SMR_REACH_OWN;
 }

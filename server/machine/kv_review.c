@@ -1,6 +1,6 @@
 #include "server/machine/kv_review.h"
 
-#include "wire/kv/check.h"
+#include "wire/kv/snapshot.h"
 
 bool kv_needs_review(const struct wire_kv_call *call, const struct wire_check *check)
 {
@@ -51,6 +51,7 @@ struct smr_review kv_review(struct span body, struct span answer, uint64_t chanc
     struct wire_kv_call call;
     struct wire_check check;
     struct wire_kv_answer said;
+    struct wire_read_answer read;
     if (wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return (struct smr_review){0};
     struct smr_review review = {.operation = names[call.op],
@@ -58,6 +59,8 @@ struct smr_review kv_review(struct span body, struct span answer, uint64_t chanc
                                 .key_count = 1,
                                 .is_written = !wire_kv_is_read(call.op),
                                 .deleted_key = call.key};
+    if (call.op == WIRE_KV_READ && wire_read_answer_decode(answer, &read) == WIRE_OK)
+        answer = read.checked;
     if (wire_kv_is_check(call.op))
         review_check(&check, answer, chance, &review);
     else if (call.op == WIRE_KV_DELETE && wire_kv_answer_decode(call.op, answer, &said) == WIRE_OK)

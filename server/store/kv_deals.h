@@ -11,8 +11,8 @@
  * All this is replicated state. It is in a checkpoint's image and in the digest once any of it is
  * in use. The rules:
  *
- *   - A part stays prepared from its TRY to its END. No timeout releases it: only the home knows
- *     the decision.
+ *   - A part stays prepared from its TRY to its END. If it can commit, no timeout releases it:
+ *     only the home knows the decision.
  *   - A key that a transaction changes is locked exclusively: no other call reads or changes it
  *     before END. A key that it only reads gets a shared lock. If the pair expires meanwhile, that
  *     lock becomes exclusive, or a reader might find the pair gone before the commit of a

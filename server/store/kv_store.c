@@ -28,6 +28,8 @@ void kv_store_clear(struct kv_store *self)
     kv_deals_clear(&self->deals);
     kv_share_forget_notes(&self->share);
     kv_history_clear(&self->history);
+    kv_undo_stop(&self->undo);
+    self->undo.place = 0;
     buf_unref(&self->lent);
 }
 
@@ -88,11 +90,24 @@ static void note_expiry(struct kv_store *self, struct span key, uint64_t from, u
     kv_due_move(&self->due, key, from, to);
 }
 
+/* It leaves `lent` alone, since the new value may point there. */
+static void keep_old_value(struct kv_store *self, const struct kv_found *found, struct span key)
+{
+    if (kv_share_hides(&self->share, key) || kv_undo_extend(&self->undo, key))
+        return;
+    const struct kv_record *change = find_change(self, key, found->active);
+    struct buf *saved = change == NULL && found->bytes > 0 ? self->base->ops->get(self->base->self, key) : NULL;
+    kv_undo_add(&self->undo, key, change != NULL ? change->value : buf_span(saved));
+    buf_unref(&saved);
+}
+
 /* is_own: watchers hear of it. */
 static void replace(struct kv_store *self, const struct kv_found *found, struct span key, struct span value, bool is_own)
 {
     bool was_there = found->bytes > 0;
     uint64_t expiry = kv_value_expiry(value);
+    if (self->undo.id != 0 && (was_there || value.size > 0))
+        keep_old_value(self, found, key);
     if (expiry != found->expiry)
         note_expiry(self, key, found->expiry, expiry);
     if (was_there) {
@@ -295,10 +310,13 @@ static bool visit_base(void *context, struct span key, struct span value)
     return is_overlaid(context, key) || visit_plain(context, key, value);
 }
 
-static void scan(struct merge *merge, struct span from, bool after)
+static void scan(struct merge *merge, const struct wire_bounds *bounds)
 {
     const struct kv_store *self = merge->store;
-    const bool reverse = merge->changes.reverse;
+    const struct span from = wire_bounds_start(bounds);
+    const bool reverse = bounds->reverse, after = bounds->after;
+    merge->changes.reverse = reverse;
+    merge->to = reverse ? bounds->from : bounds->to;
     merge->changes.active = (reverse ? kv_tree_seek_back : kv_tree_seek)(&self->active, from, after);
     if (self->is_frozen)
         merge->changes.frozen = (reverse ? kv_tree_seek_back : kv_tree_seek)(&self->frozen, from, after);
@@ -313,16 +331,18 @@ static void scan(struct merge *merge, struct span from, bool after)
 
 void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context)
 {
-    struct merge merge = {.store = self, .changes.reverse = bounds->reverse, .visit = visit, .context = context};
-    merge.to = bounds->reverse ? bounds->from : bounds->to;
-    scan(&merge, wire_bounds_start(bounds), bounds->after);
+    scan(&(struct merge){.store = self, .visit = visit, .context = context}, bounds);
+}
+
+void kv_store_scan_all(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context)
+{
+    scan(&(struct merge){.store = self, .all = true, .visit = visit, .context = context}, bounds);
 }
 
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context)
 {
-    struct merge merge = {.store = self, .all = true, .to = to, .visit = visit, .context = context};
-    scan(&merge, from, after);
+    kv_store_scan_all(self, &(struct wire_bounds){.from = from, .to = to, .after = after}, visit, context);
 }
 
 /* --- checkpoints ------------------------------------------------------------------------------ */

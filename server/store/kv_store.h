@@ -26,6 +26,7 @@
 #include "server/store/kv_history.h"
 #include "server/store/kv_share.h"
 #include "server/store/kv_tree.h"
+#include "server/store/kv_undo.h"
 #include "smr/machine.h"
 #include "wire/kv/fill.h"
 
@@ -54,6 +55,8 @@ struct kv_store {
     struct kv_deals deals;       /* that concern other partitions, too */
     struct kv_share share;       /* the hash slots that it owns */
     struct kv_history history;   /* the latest changes; no part of the state */
+    struct kv_undo undo;         /* old values for snapshots; likewise */
+    struct kv_view *view;        /* through which the call at hand reads (server/store/kv_view.h), or NULL */
     struct buf *lent;            /* last value read from the base */
 };
 
@@ -110,7 +113,9 @@ struct span kv_store_stored(struct kv_store *self, struct span key);
 void kv_store_set(struct kv_store *self, struct span key, struct span value);
 /* Visits the pairs within the bounds until visit says false. In ascending order, a `to` without bytes means the end. */
 void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
-/* Likewise in ascending order, but with the pairs that have expired, and foreign ones. */
+/* Likewise, but with the pairs that have expired, and foreign ones. */
+void kv_store_scan_all(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
+/* The same in ascending order. */
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
 /* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */

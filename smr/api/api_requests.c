@@ -73,7 +73,7 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_MALFORMED; /* it might lock keys that its predecessor needs */
     if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
-    if (!api_serves(self, m->request.kind,
+    if (!api_serves(self, request->traits.is_for_leader ? WIRE_CALL_WRITE : m->request.kind,
                     m->client.hedge != 0 && request->reach != SMR_REACH_OTHERS))
         return WIRE_STATUS_NOT_LEADER;
     bool passes = self->pressed_by_disk && request->traits.frees_room;

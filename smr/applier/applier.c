@@ -103,6 +103,7 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
         applier_look_for_room(self, now);
         applier_checkpoint_if_due(self, now, out);
     }
+    applier_take_turn(self, out); /* a query may have let others go on */
     applier_press(self, now, out);
     applier_tell_division(self, now, out);
     applier_index(self, now);

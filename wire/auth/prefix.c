@@ -9,8 +9,6 @@
 #define DATABASE_MARK "\377\377db"
 #define ENGINE_MARK DATABASE_MARK "16:{"
 
-enum { SHOWN_BYTES_MAX = 48 }; /* a denial shows so many bytes of a key */
-
 bool wire_prefix_ok(struct span text)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -74,22 +72,6 @@ bool wire_prefix_covers_key(const char *prefix, struct span key)
 
 /* --- denials ---------------------------------------------------------------------------------- */
 
-/* Cuts a long key, and drops the bytes FF that fill the upper bound of a scan. */
-static void write_key(struct wire_writer *out, const char *before, struct span key)
-{
-    size_t size = key.size < SHOWN_BYTES_MAX ? key.size : SHOWN_BYTES_MAX;
-    while (size < key.size && size > 1 && key.data[size - 1] == UINT8_MAX)
-        size--;
-    wire_write_format(out, "%s'", before);
-    for (size_t i = 0; i < size; i++) {
-        if (key.data[i] >= ' ' && key.data[i] <= '~')
-            wire_write_raw(out, span_of(key.data + i, 1));
-        else
-            wire_write_format(out, "\\x%02x", key.data[i]);
-    }
-    wire_write_text(out, size < key.size ? "...'" : "'");
-}
-
 /* Writes why the key is denied, and returns false. */
 static bool deny(const struct wire_client *client, const char *what, struct span key,
                  struct wire_writer *denial)
@@ -101,7 +83,7 @@ static bool deny(const struct wire_client *client, const char *what, struct span
     if (key.size == 0)
         wire_write_text(denial, "the whole store");
     else
-        write_key(denial, what, key);
+        wire_write_key(denial, what, key);
     return false;
 }
 
@@ -120,7 +102,7 @@ static bool covers_scan(const struct wire_client *client, struct wire_bounds bou
         return true;
     deny(client, "the keys from ", bounds.from, denial);
     if (denial != NULL)
-        write_key(denial, " to ", bounds.to);
+        wire_write_key(denial, " to ", bounds.to);
     return false;
 }
 
@@ -158,7 +140,7 @@ bool wire_prefix_covers_kv(const struct wire_client *client, struct span body,
     struct wire_check check;
     if (wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return false;
-    if (wire_kv_has_one_key(call.op))
+    if (wire_kv_has_one_key(call.op) || call.op == WIRE_KV_TURN)
         return covers_key(client, call.key, denial);
     if (wire_kv_is_check(call.op))
         return covers_check(client, &check, denial);

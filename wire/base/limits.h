@@ -46,6 +46,13 @@
 #define WIRE_DEALS_LINE_MAX 2048 /* commands in line for kept keys; more wait without a place */
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
+/* --- snapshots and turns (wire/kv/snapshot.h, turn.h) ----------------------------------------------- */
+#define WIRE_SNAPSHOT_MS 5000 /* that a leader keeps old values for a snapshot; then the client needs another one */
+#define WIRE_UNDO_BYTES_MAX (32ul * 1024 * 1024) /* of those values; more: the oldest snapshots are lost */
+#define WIRE_VIEWS_BYTES_MAX (32ul * 1024) /* that describe a snapshot; more: the client gets none */
+#define WIRE_TURN_MS_MAX 5000 /* then the next contender has the turn */
+#define WIRE_CONTENDERS_MAX 16384 /* in the queues of one leader; more ask again later */
+
 /* --- moves of hash slots (wire/kv/move.h) ----------------------------------------------------------- */
 #define WIRE_MOVE_PAGE_BYTES (256ul * 1024) /* of a page, unless it is one pair; the rest makes the next one */
 #define WIRE_MOVE_PAGE_COUNT 1000 /* pairs likewise */

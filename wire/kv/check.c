@@ -16,7 +16,7 @@ static const char *guard_fault(const struct wire_guard *guard)
     return guard->value.size > (size_t)WIRE_VALUE_BYTES_MAX ? "a value is at most 1 MiB" : NULL;
 }
 
-static const char *effect_fault(const struct wire_effect *effect)
+const char *wire_effect_fault(const struct wire_effect *effect)
 {
     if (effect->kind >= WIRE_EFFECT_KINDS)
         return "there is no such effect";
@@ -93,7 +93,7 @@ const char *wire_check_fault(const struct wire_check *check)
         bytes += check->guards[i].value.size;
     }
     for (size_t i = 0; i < check->effect_count && fault == NULL; i++) {
-        fault = effect_fault(&check->effects[i]);
+        fault = wire_effect_fault(&check->effects[i]);
         bytes += check->effects[i].value.size;
     }
     for (size_t i = 0; wire_check_key(check, i, &key); i++)

@@ -77,6 +77,7 @@ static inline bool wire_effect_changes(enum wire_effect_kind kind)
 
 /* Returns NULL if the check is valid, else a message that says what is wrong. */
 const char *wire_check_fault(const struct wire_check *check);
+const char *wire_effect_fault(const struct wire_effect *effect);
 /* Returns true if one of its effects writes. */
 bool wire_check_changes(const struct wire_check *check);
 bool wire_check_is_renewal(const struct wire_check *check);

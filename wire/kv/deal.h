@@ -105,6 +105,19 @@ struct wire_partitions wire_partitions_read(struct wire_reader *in);
 /* The members of reservation n have the numbers from n + 1 on, in the same reign. */
 #define WIRE_MEMBERS_MAX 63
 
+/* A read or a reservation only locks, and never commits. Its number shows that, so that a participant
+ * can abort it without its home. count: a new number of the ordinary kind. */
+#define WIRE_LOCKER_BIT (UINT64_C(1) << 47)
+static inline uint64_t wire_locker_number(uint64_t count)
+{
+    return wire_deal_first_number(wire_deal_incarnation(count)) | WIRE_LOCKER_BIT |
+           count * (WIRE_MEMBERS_MAX + 1) % WIRE_LOCKER_BIT;
+}
+static inline bool wire_deal_only_locks(const struct wire_deal *deal)
+{
+    return (deal->number & WIRE_LOCKER_BIT) != 0 && deal->number % (WIRE_MEMBERS_MAX + 1) == 0;
+}
+
 /* The members that must commit before another one is decided. Bit i stands for number n + i. */
 struct wire_dependencies {
     uint64_t of_all;    /* it has passed their locks */

@@ -6,6 +6,8 @@
 #include "wire/kv/fill.h"
 #include "wire/kv/lifecycle.h"
 #include "wire/kv/move.h"
+#include "wire/kv/snapshot.h"
+#include "wire/kv/turn.h"
 #include "wire/kv/watch.h"
 
 /* The column `needs` of the table. */
@@ -165,14 +167,24 @@ static enum wire_error judge_sweep(struct span body)
 /* Gives the call the first key of its body. */
 static enum wire_error judge_check(struct wire_kv_call *call, struct wire_check *check)
 {
-    if (wire_check_decode(call->value, check) != WIRE_OK || wire_check_changes(check) != (call->op == WIRE_KV_CHECK))
+    struct wire_read read = {0};
+    enum wire_error error = call->op == WIRE_KV_READ ? wire_read_decode(call->value, &read, check)
+                                                     : wire_check_decode(call->value, check);
+    if (error != WIRE_OK || read.mode == WIRE_READ_SINCE || wire_check_changes(check) != (call->op == WIRE_KV_CHECK))
         return WIRE_MALFORMED;
     struct wire_range range;
     for (size_t i = 0; wire_check_next_range(check, &i, &range);)
         if (range.share != 0) /* only a coordinator splits a range */
             return WIRE_MALFORMED;
-    wire_check_key(check, 0, &call->key);
-    return WIRE_OK;
+    return wire_check_key(check, 0, &call->key) ? WIRE_OK : WIRE_MALFORMED;
+}
+
+static enum wire_error judge_turn(struct wire_kv_call *call)
+{
+    struct wire_turn turn = {0};
+    enum wire_error error = wire_turn_decode(call->value, &turn);
+    call->key = turn.key;
+    return error;
 }
 
 static enum wire_error judge_part(struct wire_kv_call *call, struct wire_check *part)
@@ -196,7 +208,12 @@ static enum wire_error judge_body(struct wire_kv_call *call, struct wire_check *
     switch (call->op) {
     case WIRE_KV_CHECK:
     case WIRE_KV_LOOK:
+    case WIRE_KV_READ:
         return judge_check(call, check);
+    case WIRE_KV_READ_PART:
+        return wire_read_decode(body, &(struct wire_read){0}, check);
+    case WIRE_KV_TURN:
+        return judge_turn(call);
     case WIRE_KV_SWEEP:
         return judge_sweep(body);
     case WIRE_KV_FILL:

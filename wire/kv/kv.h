@@ -21,7 +21,7 @@
  *
  * TRY up to DEALS, and WITHDRAW, are of deals, and their bodies and answers those of wire/kv/deal.h. Servers send them to each other.
  * Body and answer of WATCH are those of wire/kv/watch.h; of MOVE up to SHARE those of wire/kv/move.h; of FENCE those of
- * wire/kv/lifecycle.h.
+ * wire/kv/lifecycle.h; of READ and READ_PART those of wire/kv/snapshot.h; of TURN those of wire/kv/turn.h.
  *
  * Keys and values are any bytes. A command whose keys and value are all text (wire_kv_is_text) is as programs of commit
  * d6bf024 have it; they refuse any other, so its op has a bit of its own, WIRE_KV_ANY, and to change something it needs
@@ -91,6 +91,11 @@ static inline bool wire_kv_is_of_moves(enum wire_kv_op op)
     return wire_kv_operation(op)->family == WIRE_KV_FAMILY_MOVE;
 }
 
+static inline bool wire_kv_is_local(enum wire_kv_op op)
+{
+    return wire_kv_operation(op)->family == WIRE_KV_FAMILY_LOCAL;
+}
+
 /* Returns true if the call concerns exactly one key, `key`. */
 static inline bool wire_kv_has_one_key(enum wire_kv_op op)
 {
@@ -103,10 +108,10 @@ static inline bool wire_kv_has_check(enum wire_kv_op op)
     return wire_kv_operation(op)->form == WIRE_KV_FORM_CHECK;
 }
 
-/* Returns true for a client's CHECK or LOOK. */
+/* Returns true for a client's CHECK, LOOK or READ. */
 static inline bool wire_kv_is_check(enum wire_kv_op op)
 {
-    return wire_kv_has_check(op) && !wire_kv_is_of_deals(op);
+    return wire_kv_has_check(op) && !wire_kv_is_of_deals(op) && op != WIRE_KV_READ_PART;
 }
 
 /* The body of these is one span of bytes, with a form of its own. */

@@ -44,7 +44,10 @@
     X(PAGE,     page,     QUERY,   NODE,  NOTHING,  MOVE,  BODY,  OWN,     run_page)               \
     X(SHARE,    share,    QUERY,   READ,  NOTHING,  MOVE,  BODY,  OWN,     run_share)              \
     X(WITHDRAW, withdraw, PLAIN,   NODE,  WAITS,    DEAL,  BODY,  FOUND,   run_withdraw)           \
-    X(FENCE,    fence,    PLAIN,   NODE,  FENCES,   DEAL,  BODY,  OWN,     run_fence)
+    X(FENCE,    fence,    PLAIN,   NODE,  FENCES,   DEAL,  BODY,  OWN,     run_fence)              \
+    X(READ,     read,     QUERY,   READ,  VERSIONS, LOCAL, CHECK, OWN,     run_read)               \
+    X(READ_PART, read_part, QUERY, NODE,  VERSIONS, LOCAL, CHECK, OWN,     run_read)               \
+    X(TURN,     turn,     QUERY,   WRITE, NOTHING,  LOCAL, BODY,  OWN,     run_turn)
 /* clang-format on */
 
 enum wire_kv_op {
@@ -65,6 +68,7 @@ enum wire_kv_family {
     WIRE_KV_FAMILY_DEAL,  /* two-phase commit (wire/kv/deal.h), and its fences */
     WIRE_KV_FAMILY_MOVE,  /* migration of hash slots (wire/kv/move.h) */
     WIRE_KV_FAMILY_WATCH, /* waits for changes (wire/kv/watch.h) */
+    WIRE_KV_FAMILY_LOCAL, /* uses the memory of the leader (wire/kv/snapshot.h, turn.h) */
 };
 
 /* The arguments of a call. */

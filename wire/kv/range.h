@@ -2,7 +2,7 @@
  *
  * The effect SCAN reads a *page* of a range. From that page the client makes the guard RANGE, which
  * holds while the range has the same keys with the same versions. So the guard also fails for a
- * phantom, a key that has appeared since, and the store needs no old versions.
+ * phantom, a key that has appeared since.
  *
  * The guard carries a *digest* of the pairs. Digests of disjoint sets add up, so a guard does not
  * depend on the partitions and outlasts a move. Its sum uses SipHash with a key that the client draws

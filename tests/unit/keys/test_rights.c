@@ -96,12 +96,13 @@ TEST(test_call_that_the_gate_holds_back_has_to_come_again)
 TEST(test_calls_of_servers_need_their_right)
 {
     static const enum wire_right table[WIRE_KV_OPS] = {
-        [WIRE_KV_WATCH] = R, [WIRE_KV_GET] = R,      [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
-        [WIRE_KV_PUT] = W,   [WIRE_KV_SWAP] = W,     [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
-        [WIRE_KV_FILL] = A,  [WIRE_KV_SWEEP] = N,    [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
-        [WIRE_KV_END] = N,   [WIRE_KV_BEGIN] = N,    [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
-        [WIRE_KV_DEALS] = N, [WIRE_KV_MOVE] = N,     [WIRE_KV_COPY] = N,   [WIRE_KV_PAGE] = N,
-        [WIRE_KV_SHARE] = R, [WIRE_KV_WITHDRAW] = N, [WIRE_KV_FENCE] = N};
+        [WIRE_KV_WATCH] = R,     [WIRE_KV_GET] = R,      [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
+        [WIRE_KV_PUT] = W,       [WIRE_KV_SWAP] = W,     [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
+        [WIRE_KV_FILL] = A,      [WIRE_KV_SWEEP] = N,    [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
+        [WIRE_KV_END] = N,       [WIRE_KV_BEGIN] = N,    [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
+        [WIRE_KV_DEALS] = N,     [WIRE_KV_MOVE] = N,     [WIRE_KV_COPY] = N,   [WIRE_KV_PAGE] = N,
+        [WIRE_KV_SHARE] = R,     [WIRE_KV_WITHDRAW] = N, [WIRE_KV_FENCE] = N,  [WIRE_KV_READ] = R,
+        [WIRE_KV_READ_PART] = N, [WIRE_KV_TURN] = W};
     struct wire_writer body = {0};
     for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++) {
         wire_kv_call_encode(&(struct wire_kv_call){.op = op}, &body);

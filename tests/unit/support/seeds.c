@@ -9,7 +9,8 @@
 #include "tests/unit/support/plans.h"
 #include "wire/log/batch.h"
 #include "wire/kv/check.h"
-#include "wire/kv/deal.h"
+#include "wire/kv/snapshot.h"
+#include "wire/kv/turn.h"
 #include "wire/log/entry.h"
 #include "wire/log/feature.h"
 #include "wire/base/figures.h"
@@ -478,11 +479,34 @@ void seed_news(struct wire_random *random, struct wire_writer *out)
     wire_news_end(progress.listed ? WIRE_WATCH_CURRENT : WIRE_WATCH_MORE, &progress, out);
 }
 
+static void seed_kv_local(struct wire_random *random, enum wire_kv_op op, struct wire_writer *out)
+{
+    uint8_t text[SEED_TEXT_MAX];
+    struct wire_writer views = {0}, look = {0}, body = {0};
+    const struct span key = short_text(random, text);
+    wire_view_write(&(struct wire_view){.undo_id = random_u64(random)}, &views);
+    wire_check_encode(&(struct wire_check){.effect_count = 1, .effects = {{.key = key}}}, &look);
+    const struct wire_read read = {(enum wire_read_mode)wire_random_below(random, WIRE_READ_MODES - (op == WIRE_KV_READ)),
+                                   wire_writer_span(&views), wire_writer_span(&look)};
+    if (op == WIRE_KV_TURN)
+        wire_turn_encode(&(struct wire_turn){key, random_u64(random), wire_random_below(random, 2)}, &body);
+    else
+        wire_read_encode(&read, &body);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = op, .value = wire_writer_span(&body)}, out);
+    wire_writer_free(&views);
+    wire_writer_free(&look);
+    wire_writer_free(&body);
+}
+
 void seed_kv_call(struct wire_random *random, struct wire_writer *out)
 {
     uint8_t key[SEED_TEXT_MAX];
     uint8_t value[SEED_TEXT_MAX];
     struct wire_kv_call call = {.op = (enum wire_kv_op)wire_random_below(random, WIRE_KV_OPS)};
+    if (wire_kv_is_local(call.op)) {
+        seed_kv_local(random, call.op, out);
+        return;
+    }
     if (wire_kv_is_check(call.op)) {
         seed_kv_check(random, out);
         return;

@@ -1,0 +1,20 @@
+/* Reads a partition's pairs as a snapshot has them (wire/kv/snapshot.h): the store's pairs, with the
+ * hidden changes undone. One thread, the applier's. */
+#ifndef MADKV_SERVER_KV_VIEW_H
+#define MADKV_SERVER_KV_VIEW_H
+
+#include "server/store/kv_store.h"
+
+/* One call's use of a view. If it sets a flag, all that the call has read is void. */
+struct kv_view {
+    struct wire_view given; /* the undo log must serve it */
+    bool is_uncertain;      /* the call has met an uncertain key */
+    bool meets_part;        /* a part that the view names has yet to change a key of the call */
+};
+
+/* These use store->view, and are otherwise like kv_store_get and kv_store_scan. */
+bool kv_view_get(struct kv_store *store, struct span key, struct span *stored);
+void kv_view_scan(struct kv_store *store, const struct wire_bounds *bounds, smr_base_visit *visit,
+                  void *context);
+
+#endif
