@@ -274,7 +274,7 @@ enum madkv_outcome madkv_get_item(struct madkv *kv, const void *key, size_t key_
  * A check that writes nothing may read ranges, at the same moment as its keys. The item of such an effect has a page of
  * up to 2 MiB as its value. A guard that is made from the page holds while the range has the same keys, and none of them
  * was written. A check has at most 256 ranges, and its guards cover at most 20,000 keys and 64 MiB.
- * client/examples/enrol.c shows all steps. */
+ * madkv_transact, below, takes these steps for a program. */
 
 /* Holds the bytes of one effect or guard, which is good for as long as its room is unchanged. */
 struct madkv_range_room {
@@ -297,6 +297,107 @@ bool madkv_page_next(struct madkv_page *page, struct madkv_bytes *key, struct ma
  * there; else pass NULL and 0. If the bytes are no page, madkv_check refuses the guard. */
 struct madkv_guard madkv_range_guard(struct madkv_bytes page, const void *last, size_t last_size,
                                      struct madkv_range_room *room);
+
+/* --- transactions that run a function ----------------------------------------------------------
+ *
+ * madkv_transact calls a function, which reads and writes by the madkv_tx functions, and commits its writes at once.
+ * The function sees one moment, and its own writes. If another client changes what it has read before the commit, nothing
+ * is written and the function runs again. Transactions are strictly serializable.
+ *
+ *     static bool take_job(struct madkv_tx *tx, void *argument)
+ *     {
+ *         struct madkv_range first = {.prefix = "jobs/", .prefix_size = 5, .limit = 1};
+ *         struct madkv_page pairs;
+ *         struct madkv_bytes key, job;
+ *         if (madkv_tx_scan(tx, &first, false, &pairs) != MADKV_TX_OK || !madkv_page_next(&pairs, &key, &job))
+ *             return false;
+ *         madkv_tx_delete(tx, key.data, key.size);
+ *         madkv_tx_put(tx, "current", 7, job.data, job.size, MADKV_EVER);
+ *         return true;
+ *     }
+ */
+struct madkv_tx;
+
+/* Nothing is written, except with OK, and perhaps with UNKNOWN and HUNG_UP. */
+enum madkv_tx_status {
+    MADKV_TX_OK,
+    MADKV_TX_PENDING,      /* only after madkv_tx_open: the program has to carry out a step */
+    MADKV_TX_CONFLICT,     /* the function should return; it will run again */
+    MADKV_TX_NOT_HELD,     /* a guard of madkv_tx_require does not hold */
+    MADKV_TX_INVALID,      /* an argument is not legal, or the transaction passes a limit */
+    MADKV_TX_NO_NUMBER,    /* it adds to a value that is no whole number of 64 bits, or the sum is none */
+    MADKV_TX_OUT_OF_RANGE, /* the amounts for one key do not fit 64 bits together */
+    MADKV_TX_TIMEOUT,      /* conflicts have lasted for the whole time-out */
+    MADKV_TX_FAILED,       /* this and the next two: a call has ended with that enum madkv_outcome */
+    MADKV_TX_UNKNOWN,
+    MADKV_TX_HUNG_UP,
+    MADKV_TX_CANCELLED,    /* the function has returned false */
+};
+
+/* As a TTL in madkv_tx_put and madkv_tx_add: a new key gets it, and a key that exists keeps its own. */
+#define MADKV_IF_NEW(life_ms) ((uint64_t)(life_ms) | (uint64_t)1 << 62)
+
+/* Returns true to commit. After a conflict or an error the result does not count, and all further calls fail. So the
+ * function needs to check only its reads. */
+typedef bool madkv_tx_function(struct madkv_tx *tx, void *argument);
+/* The handle's time-out limits each call, and ends the new runs. madkv_problem explains any status but MADKV_TX_OK. */
+enum madkv_tx_status madkv_transact(struct madkv *kv, madkv_tx_function *function, void *argument);
+
+/* The results of these three are good until the function returns. A read that fails finds nothing. */
+enum madkv_tx_status madkv_tx_get(struct madkv_tx *tx, const void *key, size_t key_size, bool *found,
+                                  struct madkv_bytes *value);
+/* *pairs has those of the keys that exist, in their order; take them with madkv_page_next. */
+enum madkv_tx_status madkv_tx_get_many(struct madkv_tx *tx, const struct madkv_bytes *keys, size_t count,
+                                       struct madkv_page *pairs);
+/* *pairs has the whole range, up to its limit. */
+enum madkv_tx_status madkv_tx_scan(struct madkv_tx *tx, const struct madkv_range *range, bool reverse,
+                                   struct madkv_page *pairs);
+/* These three are like the effects of madkv_check. They read nothing, so they cause no conflict. */
+enum madkv_tx_status madkv_tx_put(struct madkv_tx *tx, const void *key, size_t key_size, const void *value,
+                                  size_t value_size, uint64_t life_ms);
+enum madkv_tx_status madkv_tx_delete(struct madkv_tx *tx, const void *key, size_t key_size);
+enum madkv_tx_status madkv_tx_add(struct madkv_tx *tx, const void *key, size_t key_size, int64_t amount,
+                                  uint64_t life_ms);
+/* Commits only if these guards hold, such as madkv_lock_guard. They replace those of an earlier call in this run. */
+enum madkv_tx_status madkv_tx_require(struct madkv_tx *tx, const struct madkv_guard *guards, size_t count);
+
+/* An event loop, or a binding for another language, takes the place of madkv_transact:
+ *
+ *     madkv_tx_open
+ *     do madkv_tx_begin, the reads and writes, and madkv_tx_commit, while one of them ends with MADKV_TX_CONFLICT
+ *     madkv_tx_end, which lets the next transaction have its turn
+ *     madkv_tx_close
+ *
+ * These never block, and an error ends only its own call. After MADKV_TX_PENDING the state has a request or a pause. Begin
+ * a request with madkv_start_request, on any handle. If its result is MADKV_OK, pass the result's value to madkv_tx_resume;
+ * after a pause pass no bytes. That returns the status of the pending call, and the state has the pairs of a read. */
+struct madkv_tx_state {
+    struct madkv_page pairs;        /* of a read that is OK; good until the next read */
+    const char *problem;            /* of an error */
+    size_t which;                   /* of NOT_HELD: the guard */
+    struct madkv_bytes key;         /* of NO_NUMBER */
+    struct madkv_bytes cause;       /* of the last conflict, in words; no bytes: there was none */
+    const char *notice;             /* of PENDING, as is the rest: a line for the user, or NULL */
+    int64_t pause_us;               /* if the request has no bytes: wait so long */
+    struct madkv_bytes request;     /* it may be copied */
+    const struct madkv_bytes *keys; /* that the request names */
+    size_t key_count;               /* how many */
+    bool writes;                    /* the request is a commit that changes keys */
+    bool may_wait;                  /* it waits for other transactions, so it must not keep their requests from starting */
+};
+
+/* No further run begins after timeout_ms; 0: there is no limit. Returns NULL for lack of memory. */
+struct madkv_tx *madkv_tx_open(int64_t timeout_ms);
+/* *tx becomes NULL; NULL is ignored. */
+void madkv_tx_close(struct madkv_tx **tx);
+enum madkv_tx_status madkv_tx_begin(struct madkv_tx *tx);
+enum madkv_tx_status madkv_tx_commit(struct madkv_tx *tx);
+enum madkv_tx_status madkv_tx_end(struct madkv_tx *tx);
+enum madkv_tx_status madkv_tx_resume(struct madkv_tx *tx, const void *answer, size_t size);
+/* The address stays the same. The contents are good until the next call with tx. */
+const struct madkv_tx_state *madkv_tx_state(const struct madkv_tx *tx);
+/* As madkv_start, below. The result has the op MADKV_CHECK. */
+enum madkv_outcome madkv_start_request(struct madkv *kv, const void *request, size_t size, uint64_t *call);
 
 /* --- locks ------------------------------------------------------------------------------------
  *

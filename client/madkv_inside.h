@@ -8,6 +8,7 @@
 #include "client/madkv.h"
 #include "client/net/net.h"
 #include "client/net/service.h"
+#include "wire/kv/check.h"
 
 enum { HANDLE_PROBLEM_BYTES = WIRE_KEYS_PROBLEM_BYTES + 128 }; /* longest text of a problem */
 
@@ -51,7 +52,7 @@ struct madkv {
 /* --- madkv_memory.c --- */
 struct handle_rescue {
     jmp_buf to;                  /* where a failed allocation goes on */
-    struct madkv *kv;            /* the handle that it breaks; NULL in the renewer */
+    struct madkv *kv;            /* the handle that it breaks; NULL: none */
     struct handle_rescue *outer; /* of the thread's call that this one is in, or NULL */
 };
 
@@ -107,6 +108,9 @@ enum handle_event {
     HANDLE_HUNG,   /* the watched descriptor hung up */
 };
 
+/* These make a call, blocking or not. The shorter one of its timeout and the handle's counts. */
+enum madkv_outcome handle_run(struct madkv *kv, struct client_call *call, struct client_done *done);
+enum madkv_outcome handle_start(struct madkv *kv, struct client_call *call, uint64_t *id_p);
 /* Works for calls, watches and leases until the next event, or until `until`. */
 enum handle_event handle_work(struct madkv *kv, wire_time until, struct client_done *done);
 /* Keeps a result for madkv_wait. */
@@ -128,6 +132,14 @@ void handle_arm(struct madkv *kv);
 static inline struct madkv_bytes handle_bytes(struct span span)
 {
     return (struct madkv_bytes){.data = (const char *)span.data, .size = span.size};
+}
+
+static inline struct wire_guard handle_guard(const struct madkv_guard *guard)
+{
+    return (struct wire_guard){.kind = (enum wire_guard_kind)guard->kind,
+                               .key = span_of(guard->key, guard->key_size),
+                               .version = guard->version,
+                               .value = span_of(guard->value, guard->value_size)};
 }
 
 #endif

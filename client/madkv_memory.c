@@ -57,6 +57,7 @@ bool handle_enter(struct madkv *kv, struct handle_rescue *own)
 bool handle_enter_thread(struct handle_rescue *own)
 {
     own->kv = NULL;
+    own->outer = has_key ? pthread_getspecific(innermost) : NULL;
     return !has_key || pthread_setspecific(innermost, own) == 0;
 }
 

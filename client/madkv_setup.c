@@ -1,4 +1,4 @@
-/* Changes to what a handle connects with: its key, its cluster, and its partition. */
+/* Changes to a handle's settings: its key, its cluster, its partition, and the order of its calls. */
 #include "client/madkv_inside.h"
 
 #include <stdio.h>
@@ -72,4 +72,9 @@ struct client_cluster *client_service_open_cluster(const struct madkv *kv)
 const struct client_service *client_service_of(const struct madkv *kv)
 {
     return &kv->service;
+}
+
+void madkv_set_ordered(struct madkv *kv, bool is_ordered)
+{
+    kv->is_unordered = !is_ordered;
 }

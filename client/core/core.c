@@ -270,7 +270,7 @@ void core_finish(struct client_core *core)
 uint64_t client_core_submit(struct client_core *core, wire_time now, const struct client_call *from,
                             struct client_out *out)
 {
-    assert(from->op < WIRE_KV_WATCH && wire_kv_key_ok(from->key) && from->timeout >= 0);
+    assert((from->op < WIRE_KV_WATCH || wire_kv_is_local(from->op)) && wire_kv_key_ok(from->key) && from->timeout >= 0);
     if (core->closed || core->call_count >= CLIENT_CALLS_MAX)
         return 0;
     core_begin(core, now, out);

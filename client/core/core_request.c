@@ -64,6 +64,7 @@ struct request *request_new(struct client_core *core, enum request_purpose purpo
 {
     struct request *request = wire_alloc(sizeof *request); /* glibc's calloc bypasses the thread's cache */
     *request = (struct request){.purpose = purpose, .kind = kind, .group = group, .payload = payload};
+    request->is_for_leader = group != WIRE_GROUP_MANAGERS && wire_kv_is_local(wire_kv_op_of(buf_span(payload)));
     request->place = take_place(core);
     core->requests[request->place] = request;
     return request;

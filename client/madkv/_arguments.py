@@ -17,6 +17,7 @@ LOCK_TTL = 10.0  # seconds, by default
 _KEY_BYTES_MAX, VALUE_BYTES_MAX = 511, 1024 * 1024
 SECONDS_MAX = 100 * 366 * 24 * 3600  # of a TTL
 EVER, KEEP = 0, 2**64 - 1  # TTLs, as the library takes them
+IF_NEW = 1 << 62  # as MADKV_IF_NEW
 
 
 class KeepTtl(enum.Enum):
@@ -56,6 +57,14 @@ def ttl_ms(ttl: Ttl) -> int:
     if seconds > SECONDS_MAX:
         raise Invalid(f"given {seconds:g} seconds, expected a TTL of at most 100 years", Outcome.INVALID)
     return math.ceil(seconds * 1000)
+
+
+def counter_ttl_ms(ttl: Ttl, initial_ttl: Seconds | None) -> int:
+    if initial_ttl is None:
+        return ttl_ms(ttl)
+    if ttl is not KEEP_TTL:
+        raise TypeError("given ttl and initial_ttl, expected one of the two")
+    return IF_NEW | ttl_ms(initial_ttl)
 
 
 def to_bytes(given: bytes | str) -> bytes:

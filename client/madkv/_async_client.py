@@ -79,9 +79,9 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
                   timeout: Seconds | None = None) -> bool:
         return await self._calls(timeout).cas(key, old, new, ttl)
 
-    async def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *,
+    async def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *, initial_ttl: Seconds | None = None,
                    timeout: Seconds | None = None) -> int:
-        return await self._calls(timeout).incr(key, amount, ttl)
+        return await self._calls(timeout).incr(key, amount, ttl, initial_ttl)
 
     async def get_many(self, keys: Iterable[bytes | str], *, atomic: bool = False,
                        timeout: Seconds | None = None) -> list[bytes | None]:

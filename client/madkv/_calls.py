@@ -1,9 +1,11 @@
 """The calls that Client and AsyncClient share. Client describes them."""
 
 import functools
+import itertools
 from collections.abc import Iterator
 
-from ._arguments import CALLS_MAX, CHECK_MAX, EVER, TRANSACTION_MAX, VALUE_BYTES_MAX, Seconds, Ttl, to_timeout, ttl_ms
+from ._arguments import (CALLS_MAX, CHECK_MAX, EVER, TRANSACTION_MAX, VALUE_BYTES_MAX, Seconds, Ttl, counter_ttl_ms,
+                         to_timeout, ttl_ms)
 from ._check import Check
 from ._clock import end_after
 from ._range import Pair, Range
@@ -62,8 +64,12 @@ class Calls:
         check = Check().absent(key) if old is None else Check().has_value(key, old)
         return bool(await self.check(check.put(key, new, ttl)))
 
-    async def incr(self, key: bytes | str, amount: int, ttl: Ttl) -> int:
-        checked = await self.check(Check().add(key, amount, ttl))
+    async def incr(self, key: bytes | str, amount: int, ttl: Ttl, initial_ttl: Seconds | None) -> int:
+        counter_ttl_ms(ttl, initial_ttl)
+        checks = itertools.cycle([Check().add(key, amount, ttl)] if initial_ttl is None else [
+            Check().present(key).add(key, amount), Check().absent(key).add(key, amount, initial_ttl)])
+        while (checked := await self.check(next(checks))).end == End.NOT_HELD:
+            continue
         if not checked:
             what = "the value of" if checked.end == End.NO_NUMBER else f"the sum of {amount} and"
             raise Invalid(f"{what} {key!r} is no whole number of 64 bits: nothing was changed", Outcome.FAILED)

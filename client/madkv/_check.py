@@ -1,6 +1,7 @@
 """Builds one-shot transactions."""
 
 import abc
+import contextlib
 import enum
 
 from ._arguments import EVER, KEEP_TTL, Seconds, Ttl, of_64_bits, to_bytes, ttl_ms, wrong_type
@@ -21,7 +22,6 @@ class Effect(enum.IntEnum):
     DELETE = 2
     ADD = 3
     LIVE = 4
-    SCAN = 5
 
 
 class Fence(abc.ABC):
@@ -34,6 +34,10 @@ class Fence(abc.ABC):
     @abc.abstractmethod
     def _judge_fence(self, has_failed: bool) -> None:
         """Raises an error if a transaction under it cannot commit. has_failed: one of its guards did not hold."""
+
+    def _giving_up(self, _deleted: set[bytes]) -> contextlib.AbstractContextManager[None]:
+        """Encloses a commit under it that deletes those keys."""
+        return contextlib.nullcontext()
 
 
 class Check:

@@ -113,9 +113,13 @@ class Client:  # pylint: disable=too-many-public-methods
         """Sets a key only if its value is `old`; None: only if it is not there. True: it was set."""
         return finish(self._calls(timeout).cas(key, old, new, ttl))
 
-    def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *, timeout: Seconds | None = None) -> int:
-        """Adds to the whole number that the value is, and returns the sum. No key counts as 0. `ttl`: as of `put`."""
-        return finish(self._calls(timeout).incr(key, amount, ttl))
+    def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *, initial_ttl: Seconds | None = None,
+             timeout: Seconds | None = None) -> int:
+        """Adds to the whole number that the value is, and returns the sum. No key counts as 0. `ttl`: as of `put`.
+
+        With `initial_ttl`, only a key that this call creates gets that TTL.
+        """
+        return finish(self._calls(timeout).incr(key, amount, ttl, initial_ttl))
 
     def get_many(self, keys: Iterable[bytes | str], *, atomic: bool = False,
                  timeout: Seconds | None = None) -> list[bytes | None]:

@@ -14,6 +14,7 @@ from ._shared import Driver, Shared, Waiters
 # thresholds for shared-memory packet switches", 1998). So one gets half, and a stuck one leaves the others their share.
 _PLACES = 8 * CALLS_MAX
 _UNKNOWN, _SEVERAL = -1, -2  # queues beside those of the partitions: there is no map yet; a call needs more than one
+_TURNS = -3  # a call waits for other transactions, whose calls must not wait behind it
 
 
 @dataclasses.dataclass(eq=False)
@@ -88,6 +89,8 @@ class Dispatcher(Shared):
         self._send_all()
 
     def _queue_of(self, request: Request) -> int:
+        if request.may_wait:
+            return _TURNS
         if self._router is None:
             return _UNKNOWN if len(request.keys) == 1 else _SEVERAL
         partitions = set(map(self._router.partition, request.keys))

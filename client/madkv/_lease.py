@@ -3,7 +3,7 @@
 import contextlib
 import math
 import types
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._arguments import Seconds, to_key, to_value
@@ -12,7 +12,7 @@ from ._clock import end_after
 from ._holding import Holder, end_of_release, ends_block
 from ._library import RawLeasing
 from ._renewer import LeasedKey, State, Value
-from ._results import Error, LeaseLost, Outcome
+from ._results import Conflict, Error, LeaseLost, Outcome
 from ._transport import Transport, finish
 
 
@@ -46,6 +46,27 @@ class _LeaseState(Holder, Fence):
     def _judge_fence(self, has_failed: bool) -> None:
         """A guard also fails beside the lease's own `put`. So the transaction runs again, until the lease knows."""
         self._require_held(Outcome.FAILED)
+
+    @contextlib.contextmanager
+    def _giving_up(self, _deleted: set[bytes]) -> Iterator[None]:
+        """The keys also leave after an unknown outcome. The library then deletes them, if they are unchanged."""
+        keys = {name: key for name in _deleted if (key := self._find(name)) is not None and key.written}
+        stays = False
+        try:
+            for key in keys.values():
+                key.is_leaving = True
+            yield
+        except (Conflict, Error) as error:
+            stays = isinstance(error, Conflict) or error.outcome in (Outcome.FAILED, Outcome.INVALID)
+            raise
+        finally:
+            for name, key in keys.items():
+                if stays:
+                    key.is_leaving = not key.is_wanted
+                else:
+                    key.is_wanted = False
+                    self._forget(name, key)
+                self._holding.update(key)
 
     def _find(self, name: bytes) -> LeasedKey | None:
         key = self._holding.keys.get(name)

@@ -67,26 +67,25 @@ class RawEffect(ctypes.Structure):
                 ("life_ms", ctypes.c_uint64)]
 
 
-class RawMadeGuard(ctypes.Structure):
-    """struct madkv_guard, as the library returns it: its bytes may hold NUL."""
-
-    _fields_ = [("kind", ctypes.c_int), ("key", RawBytes), ("version", ctypes.c_uint64), ("value", RawBytes)]
-
-
-class RawMadeEffect(ctypes.Structure):
-    """struct madkv_effect, likewise"""
-
-    _fields_ = [("kind", ctypes.c_int), ("key", RawBytes), ("value", RawBytes), ("amount", ctypes.c_int64),
-                ("life_ms", ctypes.c_uint64)]
-
-
-RawRangeRoom = ctypes.c_char * 1280
-
-
 class RawPage(ctypes.Structure):
     """struct madkv_page"""
 
     _fields_ = [("rest", RawBytes), ("ends_early", ctypes.c_bool)]
+
+
+class RawKey(ctypes.Structure):
+    """struct madkv_bytes, as an argument"""
+
+    _fields_ = [("data", ctypes.c_char_p), ("size", ctypes.c_size_t)]
+
+
+class RawTxState(ctypes.Structure):
+    """struct madkv_tx_state"""
+
+    _fields_ = [("pairs", RawPage), ("problem", ctypes.c_char_p), ("which", ctypes.c_size_t), ("key", RawBytes),
+                ("cause", RawBytes), ("notice", ctypes.c_char_p), ("pause_us", ctypes.c_int64), ("request", RawBytes),
+                ("keys", ctypes.POINTER(RawBytes)), ("key_count", ctypes.c_size_t), ("writes", ctypes.c_bool),
+                ("may_wait", ctypes.c_bool)]
 
 
 class RawItem(ctypes.Structure):
@@ -173,9 +172,20 @@ def _load() -> ctypes.CDLL:
             ("partition", ctypes.c_int, [handle, ctypes.c_char_p, size]),
             ("start_scan", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
             ("start_scan_reverse", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
-            ("range_effect", RawMadeEffect, [pointer(RawRange), ctypes.c_bool, ctypes.c_void_p]),
-            ("range_guard", RawMadeGuard, [RawBytes, ctypes.c_char_p, size, ctypes.c_void_p]),
-            ("page_open", RawPage, [RawBytes]),
+            ("start_request", ctypes.c_int, [handle, ctypes.c_char_p, size, pointer(number)]),
+            ("tx_open", handle, [ctypes.c_int64]),
+            ("tx_close", None, [pointer(handle)]),
+            ("tx_state", pointer(RawTxState), [handle]),
+            ("tx_begin", ctypes.c_int, [handle]),
+            ("tx_commit", ctypes.c_int, [handle]),
+            ("tx_end", ctypes.c_int, [handle]),
+            ("tx_resume", ctypes.c_int, [handle, ctypes.c_char_p, size]),
+            ("tx_get_many", ctypes.c_int, [handle, pointer(RawKey), size, pointer(RawPage)]),
+            ("tx_scan", ctypes.c_int, [handle, pointer(RawRange), ctypes.c_bool, pointer(RawPage)]),
+            ("tx_put", ctypes.c_int, [handle, ctypes.c_char_p, size, ctypes.c_char_p, size, number]),
+            ("tx_delete", ctypes.c_int, [handle, ctypes.c_char_p, size]),
+            ("tx_add", ctypes.c_int, [handle, ctypes.c_char_p, size, ctypes.c_int64, number]),
+            ("tx_require", ctypes.c_int, [handle, pointer(RawGuard), size]),
             ("page_next", ctypes.c_bool, [pointer(RawPage), pointer(RawBytes), pointer(RawBytes)]),
             ("watch", ctypes.c_int, [handle, pointer(RawWatching), pointer(number)]),
             ("unwatch", None, [handle, number]),
@@ -195,6 +205,8 @@ def _load() -> ctypes.CDLL:
         if (function := getattr(library, "madkv_" + name, None)) is None:
             raise OSError(f"madkv found a libmadkv.so.0 without madkv_{name}, expected one as new as the package")
         function.restype, function.argtypes = result, arguments
+        if name.startswith(("tx_", "page_")):  # these never block, so they keep the GIL
+            setattr(library, function.__name__, ctypes.PYFUNCTYPE(result, *arguments)((function.__name__, library)))
     return library
 
 

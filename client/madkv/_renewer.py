@@ -40,12 +40,13 @@ class Value:
 
 @dataclasses.dataclass(eq=False)
 class LeasedKey:  # pylint: disable=too-many-instance-attributes
-    """One key of a lock or lease. Its holder sets the first four fields, and the driver the others."""
+    """One key of a lock or lease. Its holder sets the first five fields, and the driver the others."""
 
     what: RawLeasing
     value: Value  # the newest one that the holder gave
     is_claim: bool = False  # it takes the key only if that is absent
     is_wanted: bool = True
+    is_leaving: bool = False  # a commit that deletes it is under way, so its end is no loss
     session: Session | None = None  # while the library has it, ...
     number: int = 0  # ... by this number
     given: Value | None = None  # the newest value that the library has
@@ -61,7 +62,7 @@ class LeasedKey:  # pylint: disable=too-many-instance-attributes
     def valid_until(self) -> float:
         """By `now`. The library keeps it current, also while the driver does not run."""
         until_us: int = self.view.valid_until_us
-        return math.inf if until_us == _NOT_HELD_YET else until_us / 1e6
+        return math.inf if until_us == _NOT_HELD_YET or self.is_leaving else until_us / 1e6
 
 
 class Holding:  # pylint: disable=too-many-instance-attributes

@@ -1,5 +1,6 @@
 """What all sessions of one client share."""
 
+from ._clock import now
 from ._session import Session, Settings
 
 
@@ -11,6 +12,7 @@ class Service:
         self.settings = settings
         self.is_closed = False
         self._trouble = ""  # the last notice; empty: all is well
+        self._quiet_until = 0.0  # no notice of conflicts is passed on before
 
     def begin_as_child(self) -> None:
         self._trouble = ""
@@ -26,6 +28,12 @@ class Service:
     def close(self) -> None:
         """Another thread may be cloning the model, so that goes with the last reference."""
         self.is_closed = True
+
+    def tell_of_conflicts(self, line: str) -> None:
+        """A crowd of transactions would all say the same."""
+        if self.settings.notice is not None and now() >= self._quiet_until:
+            self._quiet_until = now() + 10
+            self.settings.notice(line)
 
     def pass_on(self, session: Session) -> None:
         """What the library said. Many sessions wait for the same trouble: each change is told once."""

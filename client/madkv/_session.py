@@ -10,7 +10,7 @@ from ._arguments import require_function, to_bytes, wrong_type
 from ._check import Check, Effect
 from ._clock import now
 from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawLeaseView, RawNotice,
-                       RawOptions, RawResult)
+                       RawOptions, RawResult, RawTxState)
 from ._range import Range
 from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Result
 
@@ -51,6 +51,7 @@ class Session:
         """With a model, it takes addresses, key and topology from there, and reads no file or variable."""
         self.handle = ctypes.c_void_p()
         self.keys: dict[int, bytes] = {}  # of calls in flight: the one that decides on their order
+        self.steps: set[int] = set()  # calls in flight whose answers go to a transaction as they are
         self.views: dict[int, RawLeaseView] = {}  # by lease; the library's thread writes them while the handle is open
         self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
         self._notice = RawNotice(_keep_in(self.notices))  # lives as long as the handle
@@ -114,6 +115,9 @@ class Session:
             return None
         self.keys.pop(raw.call, None)
         error = None if raw.outcome == Outcome.OK else self.error(Outcome(raw.outcome))
+        if raw.call in self.steps:
+            self.steps.remove(raw.call)
+            return Result(raw.call, Action.CHECK, False, raw.value.copy(), [], None, error)
         value = raw.value.copy() if raw.found and raw.op in (Action.GET, Action.SWAP) else None
         pairs = list(self._pairs()) if raw.op == Action.SCAN else []
         checked = self._checked(raw.checked) if raw.op == Action.CHECK and error is None else None
@@ -176,6 +180,11 @@ def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, by
     return keep
 
 
+def raw_guards(check: Check) -> "ctypes.Array[RawGuard]":
+    return (RawGuard * len(check.guards))(
+        *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in check.guards])
+
+
 @dataclasses.dataclass(frozen=True)
 class Request:
     """One call to the service, which any session can make."""
@@ -183,6 +192,7 @@ class Request:
     start: Callable[[Session], int]
     keys: list[bytes]  # the first one is that of Session.keys; a scan has none
     is_read: bool      # it changes nothing
+    may_wait: bool = False  # for its turn among other transactions
 
     @staticmethod
     def of_action(action: Action, key: bytes | str, value: bytes | str = b"") -> "Request":
@@ -196,8 +206,7 @@ class Request:
     def of_check(check: Check) -> "Request":
         if not isinstance(check, Check):
             raise wrong_type(check, "a madkv.Check")
-        guards = (RawGuard * len(check.guards))(
-            *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in check.guards])
+        guards = raw_guards(check)
         effects = (RawEffect * len(check.effects))(
             *[RawEffect(kind, key, len(key), value, len(value), amount, life)
               for kind, key, value, amount, life in check.effects])
@@ -205,7 +214,16 @@ class Request:
         keys = dict.fromkeys([guard[1] for guard in check.guards] + [effect[1] for effect in check.effects])
         return Request(lambda session: session.begin(LIBRARY.madkv_start_check, first, guards, len(guards), effects,
                                                      len(effects)),
-                       list(keys), all(effect[0] in (Effect.GET, Effect.SCAN) for effect in check.effects))
+                       list(keys), all(effect[0] == Effect.GET for effect in check.effects))
+
+    @staticmethod
+    def of_step(state: RawTxState) -> "Request":
+        request, keys = state.request.copy(), [key.copy() for key in state.keys[:state.key_count]]
+
+        def start(session: Session) -> int:
+            session.steps.add(call := session.begin(LIBRARY.madkv_start_request, keys[0], request, len(request)))
+            return call
+        return Request(start, keys, not state.writes, state.may_wait)
 
     @staticmethod
     def of_range(wanted: Range, one_page: bool = True) -> "Request":

@@ -15,7 +15,7 @@ HOT_MUTANTS: list[tuple[str, ...]] = [
     ("hot: reader passes a reservation", LOCKS, " || kv_deals_reservation(deals, key) != NULL", "", "unit-kv"),
     ("hot: reader finds a locked pair expired", LOCKS, "!kv_store_find(store, key, false).is_there", "false",
      "unit-kv"),
-    ("hot: members decide in any order", "server/coordinator/conductor_deal.c", "= !is_member;", "= true;",
+    ("hot: members decide in any order", "server/coordinator/conductor_deal.c", "= !is_member &&", "=",
      "unit-conductor"),
     ("hot: write passes its predecessor", "smr/applier/applier_batch.c", "command->gap != 0", "false", "hot keys"),
     ("hot: write ends out of turn", ORDER, "return request->call->earlier != NULL;", "return false;", CLIENT),

@@ -61,6 +61,8 @@ static const struct feature features[] = {
     FIELD("transactions", workload.guarded, 500, EXACTLY(SIM_GUARDED_CALLS),
           "clients make guarded writes and transactions"),
     FIELD("ranges", workload.ranges, 500, EXACTLY(700), "transactions scan and guard ranges"),
+    FIELD("functions", workload.functions, 500, EXACTLY(300),
+          "transactions run functions, with snapshots and turns"),
     FIELD("large_values", workload.large, 10, EXACTLY(8), "values have up to half a MiB"),
     FIELD("binary_values", workload.bare, 500, EXACTLY(300), "some keys and values are no text"),
     FIELD("pipelines", workload.pipelined, 1000, EXACTLY(300), "clients have several calls open"),

@@ -54,7 +54,7 @@ enum sim_guarded sim_guarded_draw(struct sim *sim, int key)
         return sim_chance(sim, 200) ? SIM_LEASE : SIM_PEEK;
     if (!sim_chance(sim, sim->workload.guarded))
         return SIM_PLAIN;
-    if (sim_chance(sim, sim->workload.ranges > 0 ? 500 : 250))
+    if (sim->workload.random_only || sim_chance(sim, sim->workload.ranges > 0 ? 500 : 250))
         return SIM_RANDOM;
     enum sim_guarded guarded = (enum sim_guarded)(1 + sim_below(sim, SIM_GUARDED_KINDS - 1));
     return guarded == SIM_IF_VERSION && sim->seen[key].version == 0 ? SIM_LOOK : guarded;
@@ -399,9 +399,11 @@ static void check_deals(const struct sim *sim, const struct sim_node *node)
     node->machine.ops->figures(node->machine.self, &figures);
     if (wire_figure_find(wire_writer_span(&figures), "kv.withdraw_calls", &figure))
         sim->happenings->deals_withdrawn += figure.number;
-    if (node->conductor.ops != NULL)
-        sim->happenings->deals_reserved +=
-            ((const struct conductor *)node->conductor.self)->reserved;
+    if (node->conductor.ops != NULL) {
+        const struct conductor *conductor = node->conductor.self;
+        sim->happenings->deals_reserved += conductor->reserved;
+        sim->happenings->reads_locked += conductor->locked_reads;
+    }
     wire_writer_free(&figures);
 }
 

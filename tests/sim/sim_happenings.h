@@ -122,6 +122,13 @@ struct sim_happenings {
     X(peeks_missed)                                                                                \
     X(calm_lives)                                                                                  \
     X(transfers)                                                                                   \
+    X(functions_ended)                                                                             \
+    X(functions_rerun)                                                                             \
+    X(view_reads)                                                                                  \
+    X(views_uncertain)                                                                             \
+    X(views_lost)                                                                                  \
+    X(turns_answered)                                                                              \
+    X(reads_locked)                                                                                \
     X(ranges_held)                                                                                 \
     X(ranges_changed)                                                                              \
     X(random_transactions)                                                                         \

@@ -106,6 +106,19 @@ static void hot_keys(struct sim *sim)
     work->think_max = WIRE_MS;
 }
 
+/* Functions read beside many quick writers, and some marks come late. */
+static void snapshots(struct sim *sim)
+{
+    struct sim_workload *work = &sim->workload;
+    hot_keys(sim);
+    work->random_only = true;
+    work->guarded = 1000;
+    work->functions = 300;
+    work->pipeline_max = 2;
+    sim->weather.straggle = 30;
+    sim->weather.old = 0;
+}
+
 /* Replicas crash often, and come back on damaged or empty disks. */
 static void bad_disks(struct sim *sim)
 {
@@ -443,6 +456,7 @@ static const struct scenario {
     {"thin_links", 25, ELECTED, thin_links},
     {"cut_link", 60, 0, cut_link},
     {"hot_keys", 80, OPERATED, hot_keys},
+    {"snapshots", 50, OPERATED, snapshots},
     {"burst", 60, 0, burst},
     {"mixture", 1000, OPERATED | MIXED, NULL},
 };

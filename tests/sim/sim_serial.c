@@ -149,17 +149,26 @@ static void draw_range(struct sim *sim, struct transaction *own, struct wire_che
     }
 }
 
-uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
+/* Returns the next transaction. Its number is sim->serial->count. */
+static struct transaction *add_transaction(struct sim *sim)
 {
-    static uint8_t own[WIRE_VALUE_BYTES_MAX], expected[WIRE_VALUE_BYTES_MAX];
     if (sim->serial == NULL)
         sim->serial = wire_calloc(1, sizeof *sim->serial);
     struct sim_serial *self = sim->serial;
-    struct transaction drawn = draw(sim);
     if (++self->count == TRANSACTIONS_MAX)
         sim_fail(sim, "more transactions than the simulator keeps");
     self->all = wire_realloc(self->all, (self->count + 1) * sizeof *self->all);
     self->all[0] = (struct transaction){0};
+    self->all[self->count] = (struct transaction){.answers_before = self->answer_count};
+    return &self->all[self->count];
+}
+
+uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
+{
+    static uint8_t own[WIRE_VALUE_BYTES_MAX], expected[WIRE_VALUE_BYTES_MAX];
+    add_transaction(sim);
+    struct sim_serial *self = sim->serial;
+    struct transaction drawn = draw(sim);
     drawn.is_conflict = sim->workload.large > 0 && sim_chance(sim, 250);
     drawn.value_bytes = drawn.is_conflict ? sizeof(uint64_t) : draw_value_bytes(sim, &drawn);
     self->all[self->count] = drawn;
@@ -262,6 +271,64 @@ void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *
     sim->happenings->random_transactions++;
 }
 
+/* --- functions -------------------------------------------------------------------------------- */
+
+struct span sim_serial_key(int key)
+{
+    return span_text(names[key]);
+}
+
+uint64_t sim_serial_begin_reader(struct sim *sim)
+{
+    add_transaction(sim);
+    return sim->serial->count;
+}
+
+void sim_serial_read(struct sim *sim, uint64_t reader, int key, struct span value)
+{
+    struct transaction *own = &sim->serial->all[reader];
+    int at = 0;
+    while (at < own->count && own->keys[at] != key)
+        at++;
+    if (at < own->count && own->seen[at] != number_in(sim, value))
+        sim_fail(sim, "transaction %" PRIu64 " sees two values of %s", reader, names[key]);
+    own->keys[at] = key;
+    own->seen[at] = number_in(sim, value);
+    own->seen_count = own->count += at == own->count;
+}
+
+uint64_t sim_serial_begin_writer(struct sim *sim, uint64_t reader, struct wire_check *check)
+{
+    static uint8_t value[sizeof(uint64_t)];
+    struct transaction *own = add_transaction(sim);
+    *own = draw(sim);
+    own->is_guarded = false;
+    own->scanner = reader;
+    own->value_bytes = sizeof value;
+    wire_put_u64(value, sim->serial->count);
+    check->effect_count = (size_t)own->count;
+    for (int i = 0; i < own->count; i++) {
+        const bool puts = own->kinds[i] != WIRE_EFFECT_DELETE;
+        own->kinds[i] = puts ? WIRE_EFFECT_PUT : WIRE_EFFECT_DELETE;
+        check->effects[i] = (struct wire_effect){.kind = own->kinds[i],
+                                                 .key = sim_serial_key(own->keys[i]),
+                                                 .value = span_of(value, puts ? sizeof value : 0)};
+    }
+    return sim->serial->count;
+}
+
+void sim_serial_settle(struct sim *sim, uint64_t number, enum client_outcome outcome)
+{
+    struct sim_serial *self = sim->serial;
+    struct transaction *own = &self->all[number];
+    own->is_refused = outcome == CLIENT_FAILED;
+    if (outcome != CLIENT_UNKNOWN &&
+        own->is_committed != (outcome == CLIENT_OK && own->scanner != 0))
+        sim_fail(sim, "the end of transaction %" PRIu64 " contradicts the log", number);
+    if (outcome == CLIENT_OK)
+        self->answered[self->answer_count++] = (uint16_t)number;
+}
+
 /* --- commits ---------------------------------------------------------------------------------- */
 
 static void commit(const struct sim *sim, uint16_t number)
@@ -275,7 +342,7 @@ static void commit(const struct sim *sim, uint16_t number)
     const struct transaction *scanner = &self->all[own->scanner];
     for (int i = 0; i < scanner->seen_count; i++)
         if (newest_value(self, scanner->keys[i]) != scanner->seen[i])
-            sim_fail(sim, "transaction %u commits, and %s in its range has changed", number,
+            sim_fail(sim, "transaction %u commits, and %s has changed since its read", number,
                      names[scanner->keys[i]]);
     sim->happenings->ranges_held += own->scanner != 0;
     own->is_committed = true;

@@ -22,6 +22,16 @@ enum { SIM_SERIAL_KEYS = 6 };
 uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check);
 /* Its call has ended. */
 void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *done);
+
+/* For a run of a function (sim_function.h). It reads as one transaction, and writes as another one. */
+struct span sim_serial_key(int key);
+uint64_t sim_serial_begin_reader(struct sim *sim);
+/* value: no bytes if the key was absent. */
+void sim_serial_read(struct sim *sim, uint64_t reader, int key, struct span value);
+/* Draws the effects of *check. They are good until the next call. */
+uint64_t sim_serial_begin_writer(struct sim *sim, uint64_t reader, struct wire_check *check);
+void sim_serial_settle(struct sim *sim, uint64_t number, enum client_outcome outcome);
+
 /* The truth has that value for a key now; no bytes: none. Other keys than these are ignored. */
 void sim_serial_see(struct sim *sim, struct span key, struct span value);
 /* A transaction has committed that will write that value. */

@@ -95,14 +95,15 @@ void trace_calls_free(struct trace_calls *self)
 static const char *op_name(enum wire_kv_op op)
 {
     static const char *const names[WIRE_KV_OPS] = {
-        [WIRE_KV_PUT] = "PUT",     [WIRE_KV_SWAP] = "SWAP",        [WIRE_KV_DELETE] = "DELETE",
-        [WIRE_KV_GET] = "GET",     [WIRE_KV_SCAN] = "SCAN",        [WIRE_KV_CHECK] = "CHECK",
-        [WIRE_KV_LOOK] = "LOOK",   [WIRE_KV_SWEEP] = "SWEEP",      [WIRE_KV_FILL] = "FILL",
-        [WIRE_KV_TRY] = "TRY",     [WIRE_KV_DECIDE] = "DECIDE",    [WIRE_KV_END] = "END",
-        [WIRE_KV_BEGIN] = "BEGIN", [WIRE_KV_FORGET] = "FORGET",    [WIRE_KV_HOW] = "HOW",
-        [WIRE_KV_DEALS] = "DEALS", [WIRE_KV_WATCH] = "WATCH",      [WIRE_KV_MOVE] = "MOVE",
-        [WIRE_KV_COPY] = "COPY",   [WIRE_KV_PAGE] = "PAGE",        [WIRE_KV_SHARE] = "SHARE",
-        [WIRE_KV_FENCE] = "FENCE", [WIRE_KV_WITHDRAW] = "WITHDRAW"};
+        [WIRE_KV_PUT] = "PUT",     [WIRE_KV_SWAP] = "SWAP",          [WIRE_KV_DELETE] = "DELETE",
+        [WIRE_KV_GET] = "GET",     [WIRE_KV_SCAN] = "SCAN",          [WIRE_KV_CHECK] = "CHECK",
+        [WIRE_KV_LOOK] = "LOOK",   [WIRE_KV_SWEEP] = "SWEEP",        [WIRE_KV_FILL] = "FILL",
+        [WIRE_KV_TRY] = "TRY",     [WIRE_KV_DECIDE] = "DECIDE",      [WIRE_KV_END] = "END",
+        [WIRE_KV_BEGIN] = "BEGIN", [WIRE_KV_FORGET] = "FORGET",      [WIRE_KV_HOW] = "HOW",
+        [WIRE_KV_DEALS] = "DEALS", [WIRE_KV_WATCH] = "WATCH",        [WIRE_KV_MOVE] = "MOVE",
+        [WIRE_KV_COPY] = "COPY",   [WIRE_KV_PAGE] = "PAGE",          [WIRE_KV_SHARE] = "SHARE",
+        [WIRE_KV_FENCE] = "FENCE", [WIRE_KV_WITHDRAW] = "WITHDRAW",  [WIRE_KV_READ] = "READ",
+        [WIRE_KV_TURN] = "TURN",   [WIRE_KV_READ_PART] = "READ_PART"};
     return names[op] != NULL ? names[op] : "OTHER";
 }
 

@@ -24,7 +24,8 @@ static struct smr_machine_ops this_version;
 
 static bool is_new(struct span body)
 {
-    return wire_kv_is_any(body) || wire_kv_needs(body) != 0 || wire_kv_op_of(body) == WIRE_KV_WATCH;
+    return wire_kv_is_any(body) || wire_kv_needs(body) != 0 ||
+           wire_kv_op_of(body) == WIRE_KV_WATCH || wire_kv_is_local(wire_kv_op_of(body));
 }
 
 static struct smr_traits old_describe(struct span body)

@@ -585,12 +585,17 @@ TEST_LOOP(test_read_looks_again_if_any_key_has_changed, 0, 4)
     expect_call(0, WIRE_KV_LOOK);
 }
 
-/* A read finds no key at that position, so it sends a TRY to each partition. */
+/* A read finds no key at that position, and older partitions take no snapshot. So each gets a TRY. */
 static void read_with_locks(int position, struct wire_message tries[PARTITIONS])
 {
     begin();
     conduct(CALL, true);
     answer_looks_with(&(struct wire_item){0}, position);
+    pass(0);
+    const struct wire_message marks[] = {expect_call(0, WIRE_KV_READ_PART),
+                                         expect_call(1, WIRE_KV_READ_PART)};
+    for (int i = 0; i < PARTITIONS; i++)
+        reply(&marks[i], WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
     pass(0);
     expect_api(0, true);
     give_reign(REIGN);

@@ -61,6 +61,9 @@ static const struct expected {
     {"kv.share_calls", QUERY, R, 0, 0, false, true},
     {"kv.withdraw_calls", PLAIN, N, WAITS, WAITS, false, true},
     {"kv.fence_calls", PLAIN, N, FENCE, FENCE, false, true},
+    {"kv.read_calls", QUERY, R, VERSIONS, 0, false, false},
+    {"kv.read_part_calls", QUERY, N, VERSIONS, 0, false, true},
+    {"kv.turn_calls", QUERY, W, 0, 0, false, false},
 };
 
 static_assert(sizeof expected / sizeof *expected == WIRE_KV_OPS, "each operation has a line");
@@ -86,7 +89,7 @@ static void assert_traits(const struct smr_machine_ops *ops, struct span body)
     const struct smr_traits traits = ops->describe(body);
     ck_assert_msg(traits.kind == wanted->kind && traits.right == wanted->right &&
                       traits.needs == expected_needs(&call, wire_kv_is_any(body)) &&
-                      traits.operation == call.op &&
+                      traits.operation == (call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op) &&
                       (traits.subject != SMR_SUBJECT_ALL) == wanted->has_one_key &&
                       (ops->reach(body, 1, span_of(NULL, 0)) == SMR_REACH_PART) == wanted->is_part,
                   "%s", wanted->figure);

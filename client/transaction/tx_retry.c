@@ -1,0 +1,248 @@
+/* The retry rule of a transaction. See tx.h.
+ *
+ *   - After a conflict between its reads, the next run opens a snapshot.
+ *   - After a lost commit it queues for a turn at that key, if it writes the key or has lost before.
+ *   - It does not send a commit that writes a key at which others queue: it queues, too. Readers of that
+ *     key do not, or one change of a key that all transactions read would serialize them for good.
+ *   - It keeps its turns for a few runs, since commits that were under way may still beat it.
+ *   - If nothing of this helps, it gives up its turns, and pauses for a time that doubles. */
+#include "client/transaction/tx_inside.h"
+
+#include "wire/cli/words.h"
+#include "wire/kv/turn.h"
+
+enum {
+    TURNS_MAX = 32,    /* keys of one transaction */
+    VAIN_RUNS_MAX = 3, /* in one turn */
+    HOLD_MS_MIN = 250, /* a turn lasts this, and twice the time of the last run */
+};
+#define PAUSE_MIN WIRE_MS
+#define PAUSE_MAX (100 * WIRE_MS)
+#define NOTICE_AFTER (3 * WIRE_SECOND)
+#define JOIN_TIMEOUT (3 * WIRE_SECOND) /* then it runs without the turn */
+#define LEAVE_TIMEOUT WIRE_SECOND
+
+/* --- conflicts -------------------------------------------------------------------------------- */
+
+static struct span key_of(const struct tx_entry *read)
+{
+    return buf_span(read->is_range ? read->key : read->name);
+}
+
+static bool is_written(const struct tx *self, const struct tx_entry *read)
+{
+    const struct wire_bounds bounds =
+        read->is_range ? wire_range_of(buf_span(read->value)).bounds
+                       : (struct wire_bounds){.from = key_of(read), .to = key_of(read)};
+    TX_EACH (write, &self->run.writes)
+        if (wire_bounds_have(&bounds, buf_span(write->name)))
+            return true;
+    return false;
+}
+
+static bool may_add_turn(const struct tx *self, struct span key)
+{
+    const struct tx_table *turns = &self->retry.turns;
+    return !self->is_old_service && turns->count < TURNS_MAX &&
+           tx_table_find(turns, key, false) == NULL;
+}
+
+/* It must not wait for that key while it has the turn of a higher one. */
+static void add_turn(struct tx_retry *retry, struct span key)
+{
+    const struct tx_entry added = *tx_table_append(&retry->turns, key, false);
+    struct tx_entry *turns = retry->turns.entries;
+    size_t at = retry->turns.count - 1;
+    for (; at > 0 && span_compare(buf_span(turns[at - 1].name), key) > 0; at--)
+        turns[at] = turns[at - 1];
+    turns[at] = added;
+    retry->kept = at < retry->kept ? at : retry->kept;
+    retry->has_remedy = true;
+}
+
+enum tx_status tx_lose(struct tx *self, const struct tx_entry *read, bool at_write)
+{
+    struct tx_retry *retry = &self->retry;
+    self->run.has_conflict = true;
+    wire_writer_clear(&retry->cause);
+    wire_write_key(&retry->cause, read->is_range ? "the range from " : "the key ", key_of(read));
+    if (!at_write) {
+        retry->has_remedy = !self->wants_snapshot;
+        self->wants_snapshot = true;
+    } else if ((retry->lost_commits++ > 0 || is_written(self, read)) &&
+               may_add_turn(self, key_of(read))) {
+        add_turn(retry, key_of(read));
+    }
+    return TX_CONFLICT;
+}
+
+static void yield_at(struct tx *self, const struct tx_table *reads)
+{
+    TX_EACH (read, reads)
+        if (tx_table_find(&self->run.contended, key_of(read), false) != NULL &&
+            may_add_turn(self, key_of(read)) && is_written(self, read))
+            tx_lose(self, read, true);
+}
+
+/* Past the deadline no run would follow, so this one takes its chance. */
+bool tx_yields(struct tx *self)
+{
+    if (self->run.contended.count == 0 || self->now >= self->deadline)
+        return false;
+    yield_at(self, &self->run.reads);
+    yield_at(self, &self->run.ranges);
+    return self->run.has_conflict;
+}
+
+static const char *explain(struct tx *self, const char *before, const char *after)
+{
+    const struct span cause = wire_writer_span(&self->retry.cause);
+    wire_writer_clear(&self->problem);
+    wire_write_text(&self->problem, before);
+    wire_write_raw(&self->problem, cause.size > 0 ? cause : span_text("a key of its conditions"));
+    wire_write_raw(&self->problem, span_of(after, strlen(after) + 1));
+    return tx_report(self).problem;
+}
+
+const char *tx_take_notice(struct tx *self)
+{
+    if (self->now < self->retry.notice_at || self->retry.is_ending)
+        return NULL;
+    self->retry.notice_at = WIRE_NEVER;
+    return explain(self,
+                   "a transaction has been retrying for seconds: other clients keep changing ", "");
+}
+
+/* --- turns ------------------------------------------------------------------------------------ */
+
+static enum tx_status advance(struct tx *self);
+
+static enum tx_status send_turn(struct tx *self, struct span key, uint64_t hold_ms,
+                                enum tx_status (*hear)(struct tx *self, struct span answer))
+{
+    wire_writer_clear(&self->body);
+    wire_turn_encode(&(struct wire_turn){key, self->retry.ticket, hold_ms}, &self->body);
+    self->step = (struct tx_step){.has_call = true,
+                                  .call = {.op = WIRE_KV_TURN,
+                                           .key = key,
+                                           .value = wire_writer_span(&self->body),
+                                           .timeout = hold_ms > 0 ? JOIN_TIMEOUT : LEAVE_TIMEOUT,
+                                           .unordered = true},
+                                  .may_wait = hold_ms > 0};
+    self->hear = hear;
+    return TX_PENDING;
+}
+
+/* After a failure the other turns end by themselves. */
+static enum tx_status hear_left(struct tx *self, struct span answer)
+{
+    struct tx_retry *retry = &self->retry;
+    tx_table_cut(&retry->joined, answer.size == 0 ? retry->kept : retry->joined.count - 1);
+    return advance(self);
+}
+
+static enum tx_status hear_turn(struct tx *self, struct span answer)
+{
+    struct tx_retry *retry = &self->retry;
+    struct wire_turn_answer said;
+    if (wire_turn_answer_decode(answer, &said) != WIRE_OK)
+        retry->granted = retry->turns.count;
+    else if (said.is_granted)
+        retry->granted++;
+    else
+        retry->pause = (wire_time)said.pause_ms * WIRE_MS;
+    return advance(self);
+}
+
+static enum tx_status hear_pause(struct tx *self, struct span answer)
+{
+    (void)answer;
+    self->retry.pause = 0;
+    return advance(self);
+}
+
+/* Between two runs: leaves queues, pauses, and takes the turns. */
+static enum tx_status advance(struct tx *self)
+{
+    struct tx_retry *retry = &self->retry;
+    if (retry->joined.count > retry->kept)
+        return send_turn(self, buf_span(retry->joined.entries[retry->joined.count - 1].name), 0,
+                         hear_left);
+    retry->kept = TURNS_MAX;
+    if (retry->is_ending)
+        return TX_OK;
+    if (retry->runs > 1 && self->now >= self->deadline) {
+        explain(self, "timeout: other clients kept changing what the transaction read, last ",
+                ": not applied, and never will be");
+        return TX_TIMEOUT;
+    }
+    if (retry->pause > 0) {
+        self->step =
+            (struct tx_step){.pause = wire_time_min(retry->pause, self->deadline - self->now)};
+        self->hear = hear_pause;
+        return TX_PENDING;
+    }
+    if (retry->granted < retry->turns.count) {
+        const struct span key = buf_span(retry->turns.entries[retry->granted].name);
+        tx_table_add(&retry->joined, key, false);
+        return send_turn(self, key, retry->hold_ms, hear_turn);
+    }
+    self->run.since = self->now;
+    return TX_OK;
+}
+
+/* --- runs ------------------------------------------------------------------------------------- */
+
+/* The last run's queries come first. */
+static void expect_queries(struct tx *self)
+{
+    struct tx_table *asked = &self->run.asked;
+    TX_EACH (query, &self->expected)
+        if (asked->count < self->expected.count || asked->count < WIRE_SMALL_CHECK_KEYS_MAX)
+            tx_table_add(asked, buf_span(query->name), query->is_range);
+    tx_table_free(&self->expected);
+    self->expected = *asked;
+    *asked = (struct tx_table){0};
+}
+
+static void plan_next_run(struct tx *self)
+{
+    struct tx_retry *retry = &self->retry;
+    const uint64_t hold_ms = HOLD_MS_MIN + 2 * (uint64_t)((self->now - self->run.since) / WIRE_MS);
+    if (hold_ms > retry->hold_ms)
+        retry->hold_ms = hold_ms < WIRE_TURN_MS_MAX ? hold_ms : WIRE_TURN_MS_MAX;
+    if (retry->runs == 1) {
+        retry->notice_at = self->now + NOTICE_AFTER;
+        retry->pause_max = PAUSE_MIN;
+    }
+    retry->vain_runs = retry->has_remedy ? 0 : retry->vain_runs + 1;
+    if (retry->vain_runs >= (retry->joined.count > 0 ? VAIN_RUNS_MAX : 1)) {
+        if (self->run.asked.count <= self->expected.count) /* else it got further than before */
+            retry->pause_max = wire_time_min(2 * retry->pause_max, PAUSE_MAX);
+        retry->pause = (wire_time)wire_random_below(&self->random, (uint64_t)retry->pause_max);
+        retry->kept = retry->vain_runs = 0;
+    }
+    retry->has_remedy = false;
+    retry->granted = 0;
+    expect_queries(self);
+}
+
+enum tx_status tx_begin(struct tx *self, wire_time now)
+{
+    self->hear = NULL;
+    self->now = now;
+    if (self->retry.runs > 0)
+        plan_next_run(self);
+    self->retry.runs++;
+    tx_run_clear(&self->run);
+    return advance(self);
+}
+
+enum tx_status tx_end(struct tx *self)
+{
+    self->hear = NULL;
+    self->retry.is_ending = true;
+    self->retry.kept = 0;
+    tx_run_clear(&self->run);
+    return advance(self);
+}

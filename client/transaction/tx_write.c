@@ -1,0 +1,191 @@
+/* A transaction's writes, and its commit. See tx.h.
+ *
+ * All writes of a key become one effect, which leaves the value and the TTL that the same plain calls
+ * would leave. */
+#include "client/transaction/tx_inside.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "wire/cli/words.h"
+
+/* --- writes ----------------------------------------------------------------------------------- */
+
+static enum tx_status no_number(struct tx *self, struct span key)
+{
+    wire_writer_clear(&self->key);
+    wire_write_raw(&self->key, key);
+    wire_writer_clear(&self->problem);
+    wire_write_key(&self->problem, "the value of ", key);
+    wire_write_text(&self->problem,
+                    " or its sum is no whole number of 64 bits: nothing was changed");
+    wire_write_raw(&self->problem, span_of("", 1));
+    return TX_NO_NUMBER;
+}
+
+enum tx_status tx_apply(struct tx *self, const struct tx_entry *write, const struct span *before,
+                        char text[TX_NUMBER_BYTES], struct span *after)
+{
+    int64_t number = 0;
+    *after = buf_span(write->value);
+    if (write->kind != WIRE_EFFECT_ADD)
+        return TX_OK;
+    if ((before != NULL && !wire_number_parse(*before, &number)) ||
+        __builtin_add_overflow(number, write->amount, &number))
+        return no_number(self, buf_span(write->name));
+    *after = span_of(text, (size_t)snprintf(text, TX_NUMBER_BYTES, "%" PRId64, number));
+    return TX_OK;
+}
+
+static bool is_if_new(uint64_t life)
+{
+    return life != WIRE_LIFE_KEEP && (life & TX_IF_NEW) != 0;
+}
+
+/* Returns the TTL without TX_IF_NEW. */
+static uint64_t settle_life(uint64_t life, bool is_absent)
+{
+    return !is_if_new(life) ? life : is_absent ? life - TX_IF_NEW : WIRE_LIFE_KEEP;
+}
+
+/* Changes *next into the one effect that does what `last` and then *next do. */
+static enum tx_status combine(struct tx *self, const struct tx_entry *last,
+                              struct wire_effect *next, char text[TX_NUMBER_BYTES])
+{
+    const bool is_absent = last->kind == WIRE_EFFECT_DELETE;
+    const struct span value = buf_span(last->value);
+    next->life = settle_life(next->life, is_absent);
+    if (next->life == WIRE_LIFE_KEEP)
+        next->life = last->life;
+    if (next->kind != WIRE_EFFECT_ADD)
+        return TX_OK;
+    if (last->kind == WIRE_EFFECT_ADD)
+        return __builtin_add_overflow(last->amount, next->amount, &next->amount)
+                   ? tx_fail(self, TX_OUT_OF_RANGE,
+                             "given amounts whose sum is too large, expected a signed number of 64 "
+                             "bits")
+                   : TX_OK;
+    const struct tx_entry add = {
+        .name = last->name, .kind = WIRE_EFFECT_ADD, .amount = next->amount};
+    next->kind = WIRE_EFFECT_PUT;
+    next->amount = 0;
+    return tx_apply(self, &add, is_absent ? NULL : &value, text, &next->value);
+}
+
+enum tx_status tx_write(struct tx *self, const struct wire_effect *effect)
+{
+    struct tx_table *writes = &self->run.writes;
+    struct wire_effect next = *effect, plain = *effect;
+    char text[TX_NUMBER_BYTES];
+    assert(effect->kind != WIRE_EFFECT_DELETE || effect->life == WIRE_LIFE_EVER);
+    plain.life = settle_life(plain.life, true);
+    if (wire_effect_fault(&plain) != NULL)
+        return tx_fail(self, TX_INVALID, wire_effect_fault(&plain));
+    if (self->run.has_conflict)
+        return TX_CONFLICT;
+    struct tx_entry *write = tx_table_find(writes, next.key, false);
+    if (write == NULL && writes->count == WIRE_CHECK_KEYS_MAX)
+        return tx_fail(self, TX_INVALID, "a transaction writes at most 1024 keys");
+    const enum tx_status status = write == NULL ? TX_OK : combine(self, write, &next, text);
+    if (status != TX_OK)
+        return status;
+    write = write == NULL ? tx_table_append(writes, next.key, false) : write;
+    write->kind = (int)next.kind;
+    write->amount = next.amount;
+    write->life = next.life;
+    tx_entry_set(write, next.value);
+    return TX_OK;
+}
+
+/* --- a commit with writes --------------------------------------------------------------------- */
+
+static enum tx_status send_writes(struct tx *self);
+
+/* The servers know no TX_IF_NEW, so the commit guesses whether such a key exists. The function has not
+ * seen the guess: after a wrong one only the commit is sent again. */
+static enum tx_status guess_again(struct tx *self, struct wire_reader items, size_t first_guess)
+{
+    struct wire_item item;
+    for (size_t i = 0; i < self->check.guard_count && wire_checked_next(&items, &item); i++)
+        if (i >= first_guess)
+            tx_table_add(&self->run.writes, self->check.guards[i].key, false)->is_absent =
+                !item.found;
+    return send_writes(self);
+}
+
+static enum tx_status hear_commit(struct tx *self, struct span answer)
+{
+    const struct tx_checked checked = tx_open_checked(answer);
+    const size_t first_guess =
+        self->sent_conditions + self->run.reads.count + self->run.ranges.count;
+    if (checked.items.bad)
+        return tx_bad_answer(self);
+    if (checked.outcome == WIRE_CHECK_HELD)
+        return TX_OK;
+    if (checked.outcome == WIRE_CHECK_NOT_HELD)
+        return checked.which < first_guess ? tx_blame(self, checked.which)
+                                           : guess_again(self, checked.items, first_guess);
+    if (checked.outcome != WIRE_CHECK_TOO_LARGE && checked.which < self->check.effect_count)
+        return no_number(self, self->check.effects[checked.which].key);
+    return tx_fail(self, TX_FAILED, "the writes ended with TOO_LARGE: nothing was changed");
+}
+
+static void add_effects(struct tx *self, bool adds)
+{
+    TX_EACH (write, &self->run.writes) {
+        if ((write->kind == WIRE_EFFECT_ADD) == adds)
+            self->check.effects[self->check.effect_count++] = (struct wire_effect){
+                (enum wire_effect_kind)write->kind, buf_span(write->name), buf_span(write->value),
+                write->amount, settle_life(write->life, write->is_absent)};
+    }
+}
+
+static enum tx_status send_writes(struct tx *self)
+{
+    size_t guesses = 0;
+    tx_guard_all(self);
+    TX_EACH (write, &self->run.writes) {
+        if (!is_if_new(write->life))
+            continue;
+        const struct tx_entry *read = tx_table_find(&self->run.reads, buf_span(write->name), false);
+        if (read != NULL)
+            write->is_absent = read->value == NULL;
+        else if (tx_need_guards(self, ++guesses) != TX_OK)
+            return TX_INVALID;
+        else
+            self->check.guards[self->check.guard_count++] = (struct wire_guard){
+                .kind = write->is_absent ? WIRE_GUARD_ABSENT : WIRE_GUARD_PRESENT,
+                .key = buf_span(write->name)};
+    }
+    add_effects(self, true);
+    add_effects(self, false);
+    return tx_send(self, WIRE_KV_CHECK, WIRE_READ_NOW, hear_commit);
+}
+
+/* --- a commit without writes ------------------------------------------------------------------ */
+
+/* The conditions must hold at the moment of the reads, and also now. If the snapshot does not show
+ * the first, the reads must still be true now. */
+static enum tx_status hear_conditions(struct tx *self, struct span answer)
+{
+    struct wire_read_answer said = {0};
+    wire_read_answer_decode(answer, &said);
+    const struct tx_checked checked = tx_open_checked(said.checked);
+    const bool held = !checked.items.bad && checked.outcome == WIRE_CHECK_HELD;
+    (held ? tx_guard_conditions : tx_guard_all)(self);
+    return tx_send(self, WIRE_KV_LOOK, WIRE_READ_NOW, hear_commit);
+}
+
+enum tx_status tx_commit(struct tx *self)
+{
+    self->hear = NULL;
+    if (self->run.has_conflict || tx_yields(self))
+        return TX_CONFLICT;
+    if (self->run.writes.count > 0)
+        return send_writes(self);
+    if (self->run.conditions.count == 0)
+        return TX_OK;
+    if (self->run.views == NULL)
+        return hear_conditions(self, span_of(NULL, 0));
+    tx_guard_conditions(self);
+    return tx_send(self, WIRE_KV_READ, WIRE_READ_AT, hear_conditions);
+}
