@@ -365,7 +365,7 @@ enum madkv_tx_status madkv_tx_require(struct madkv_tx *tx, const struct madkv_gu
  *
  *     madkv_tx_open
  *     do madkv_tx_begin, the reads and writes, and madkv_tx_commit, while one of them ends with MADKV_TX_CONFLICT
- *     madkv_tx_end, which lets the next transaction have its turn
+ *     madkv_tx_end, which lets the next transaction have its turn; its requests need no answers
  *     madkv_tx_close
  *
  * These never block, and an error ends only its own call. After MADKV_TX_PENDING the state has a request or a pause. Begin

@@ -8,11 +8,12 @@
 #include "client/transaction/tx.h"
 #include "client/transaction/tx_table.h"
 
-static_assert((int)MADKV_TX_FAILED == TX_FAILED && MADKV_IF_NEW(0) == TX_IF_NEW, "both agree");
+static_assert((int)MADKV_TX_UNKNOWN == TX_UNKNOWN && MADKV_IF_NEW(0) == TX_IF_NEW, "both agree");
 
 struct madkv_tx {
     struct tx *core;
     struct madkv *kv;                   /* makes its calls; NULL: the program does */
+    bool is_in_function;                /* of madkv_transact */
     enum madkv_tx_status error;         /* the first one; without kv only the lack of memory */
     char problem[HANDLE_PROBLEM_BYTES]; /* with kv: of that error, as the handle had it ... */
     enum client_reason reason;          /* ... likewise */
@@ -99,6 +100,8 @@ static enum madkv_tx_status fail(struct madkv_tx *tx, enum madkv_tx_status statu
     tx->state.problem = problem;
     if (tx->kv == NULL)
         return status;
+    if (tx_report(tx->core).has_conflict) /* the argument may come from a read that found nothing */
+        return MADKV_TX_CONFLICT;
     snprintf(tx->problem, sizeof tx->problem, "%s", problem);
     tx->reason = reason;
     return tx->error = status;
@@ -290,9 +293,17 @@ void madkv_tx_close(struct madkv_tx **tx_p)
     free(tx);
 }
 
+static enum madkv_tx_status refuse_in_function(struct madkv_tx *tx)
+{
+    return fail(tx, MADKV_TX_INVALID, "the function of madkv_transact may only read and write",
+                CLIENT_REASON_NONE);
+}
+
 enum madkv_tx_status madkv_tx_begin(struct madkv_tx *tx)
 {
     TX_ENTER(tx);
+    if (tx->is_in_function)
+        return refuse_in_function(tx);
     tx_table_cut(&tx->results, 0);
     return conclude(tx, tx_begin(tx->core, client_clock()));
 }
@@ -300,13 +311,14 @@ enum madkv_tx_status madkv_tx_begin(struct madkv_tx *tx)
 enum madkv_tx_status madkv_tx_commit(struct madkv_tx *tx)
 {
     TX_ENTER(tx);
-    return conclude(tx, tx_commit(tx->core));
+    return tx->is_in_function ? refuse_in_function(tx)
+                              : conclude(tx, tx_commit(tx->core, client_clock()));
 }
 
 enum madkv_tx_status madkv_tx_end(struct madkv_tx *tx)
 {
     TX_ENTER(tx);
-    return conclude(tx, tx_end(tx->core));
+    return tx->is_in_function ? refuse_in_function(tx) : conclude(tx, tx_end(tx->core));
 }
 
 /* A function that has met a conflict or an error may have decided by reads that it never got. */
@@ -314,7 +326,10 @@ static enum madkv_tx_status run(struct madkv_tx *tx, madkv_tx_function *function
 {
     if (madkv_tx_begin(tx) != MADKV_TX_OK)
         return tx->error;
-    if (function(tx, argument) || tx->error != MADKV_TX_OK || tx_report(tx->core).has_conflict)
+    tx->is_in_function = true;
+    const bool commits = function(tx, argument);
+    tx->is_in_function = false;
+    if (commits || tx->error != MADKV_TX_OK || tx_report(tx->core).has_conflict)
         return madkv_tx_commit(tx);
     return fail(tx, MADKV_TX_CANCELLED, "the function has cancelled the transaction",
                 CLIENT_REASON_NONE);

@@ -14,7 +14,7 @@ from ._results import Error, Outcome, Result
 from ._service import Service
 from ._session import Request, Session
 from ._shared import Shared, ThreadDriver
-from ._transport import Sleeper, Transport
+from ._transport import Sleeper, Transport, finish
 
 _PRIVATE_MAX = 16  # sessions that threads have to themselves
 
@@ -84,6 +84,10 @@ class Blocking(Transport):
         async def sleep(seconds: float) -> None:
             asleep.acquire(timeout=min(seconds, 1))  # a signal that another thread got does not end it
         return wake, sleep
+
+    def post(self, requests: Sequence[Request]) -> None:
+        """It waits for them, so that it needs no thread."""
+        finish(self.run(requests, None))
 
     async def pause(self, seconds: float) -> None:
         time.sleep(seconds)

@@ -98,7 +98,8 @@ class Holder:
             await self._wait(holding, lambda: all(key.state >= State.RELEASED for key in keys), end)
         if (holding.renewer.is_closed or not self._transport.can_wait()) and not self._transport.service.is_closed:
             await self._delete_alone(holding)
-        elif any(key.state == State.RELEASED and key.written is not None and not key.was_held for key in keys):
+        elif any(key.state == State.RELEASED and key.written is not None and not key.was_held and not key.leaving
+                 for key in keys):
             holding.has_lost = True
         return not holding.has_lost
 

@@ -1,5 +1,6 @@
 """Leases: keys that live as long as their process."""
 
+import collections
 import contextlib
 import math
 import types
@@ -12,7 +13,7 @@ from ._clock import end_after
 from ._holding import Holder, end_of_release, ends_block
 from ._library import RawLeasing
 from ._renewer import LeasedKey, State, Value
-from ._results import Conflict, Error, LeaseLost, Outcome
+from ._results import Error, LeaseLost, Outcome
 from ._transport import Transport, finish
 
 
@@ -22,6 +23,7 @@ class _LeaseState(Holder, Fence):
     def __init__(self, transport: Transport, ttl: Seconds, on_lost: Callable[[Any], object] | None) -> None:
         super().__init__(transport, ttl, on_lost)
         self._holding = self._new_holding()
+        self._given_up: collections.deque[bytes] = collections.deque(maxlen=512)  # by the latest transactions
 
     @property
     def lost(self) -> bool:
@@ -49,23 +51,25 @@ class _LeaseState(Holder, Fence):
 
     @contextlib.contextmanager
     def _giving_up(self, _deleted: set[bytes]) -> Iterator[None]:
-        """The keys also leave after an unknown outcome. The library then deletes them, if they are unchanged."""
-        keys = {name: key for name in _deleted if (key := self._find(name)) is not None and key.written}
-        stays = False
+        """After an unknown outcome the keys stay, so that they still fence a second try."""
+        if gone := [name for name in _deleted.intersection(self._given_up) if self._find(name) is None]:
+            raise LeaseLost(f"another transaction has given up the key {gone[0]!r}: this one changed nothing",
+                            Outcome.FAILED)
+        leaving: list[tuple[bytes, LeasedKey, float]] = []
         try:
-            for key in keys.values():
-                key.is_leaving = True
+            for name in _deleted:
+                if (key := self._find(name)) is not None and key.written:
+                    key.leaving.append(until := key.valid_until)
+                    leaving.append((name, key, until))
             yield
-        except (Conflict, Error) as error:
-            stays = isinstance(error, Conflict) or error.outcome in (Outcome.FAILED, Outcome.INVALID)
-            raise
+            for name, key, _ in leaving:
+                self._given_up.append(name)
+                key.is_wanted = False
+                self._forget(name, key)
         finally:
-            for name, key in keys.items():
-                if stays:
-                    key.is_leaving = not key.is_wanted
-                else:
-                    key.is_wanted = False
-                    self._forget(name, key)
+            for _, key, until in leaving:
+                if key.is_wanted:
+                    key.leaving.remove(until)
                 self._holding.update(key)
 
     def _find(self, name: bytes) -> LeasedKey | None:

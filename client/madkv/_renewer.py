@@ -46,7 +46,8 @@ class LeasedKey:  # pylint: disable=too-many-instance-attributes
     value: Value  # the newest one that the holder gave
     is_claim: bool = False  # it takes the key only if that is absent
     is_wanted: bool = True
-    is_leaving: bool = False  # a commit that deletes it is under way, so its end is no loss
+    # For each commit that deletes it: `valid_until` when that began. The key's removal is then no loss.
+    leaving: list[float] = dataclasses.field(default_factory=list)
     session: Session | None = None  # while the library has it, ...
     number: int = 0  # ... by this number
     given: Value | None = None  # the newest value that the library has
@@ -62,7 +63,7 @@ class LeasedKey:  # pylint: disable=too-many-instance-attributes
     def valid_until(self) -> float:
         """By `now`. The library keeps it current, also while the driver does not run."""
         until_us: int = self.view.valid_until_us
-        return math.inf if until_us == _NOT_HELD_YET or self.is_leaving else until_us / 1e6
+        return math.inf if until_us == _NOT_HELD_YET else max([until_us / 1e6, *self.leaving])
 
 
 class Holding:  # pylint: disable=too-many-instance-attributes

@@ -64,10 +64,6 @@ class Invalid(Error, ValueError):
     """An argument, or a stored value, that the call cannot take."""
 
 
-class Conflict(Exception):
-    """Ends a transaction's function early: a key or range that it read has changed."""
-
-
 class OutOfRange(OverflowError, ValueError):
     """A number that does not fit 64 bits."""
 

@@ -15,9 +15,13 @@ from ._check import Check, Fence
 from ._clock import end_after, now
 from ._library import LIBRARY, RawBytes, RawKey, RawPage
 from ._range import Pair, Range
-from ._results import Conflict, Error, Invalid, OutOfRange, Outcome
+from ._results import Error, Invalid, OutOfRange, Outcome
 from ._session import Request, raw_guards
 from ._transport import finish
+
+
+class _Conflict(Exception):
+    """Ends a transaction's function early: a key or range that it read has changed."""
 
 
 class _Status(enum.IntEnum):
@@ -31,6 +35,7 @@ class _Status(enum.IntEnum):
     NO_NUMBER = 5
     OUT_OF_RANGE = 6
     TIMEOUT = 7
+    UNKNOWN = 9
     HUNG_UP = 10
 
 
@@ -66,13 +71,15 @@ class _Core:
                 error.args = (f"{error}; the transaction's last conflict was at {self.state.cause.copy().decode()}",)
             raise
 
-    async def end(self) -> None:
+    def end(self) -> None:
         """Gives up its turns. That is only advice, so an error must not hide the transaction's outcome."""
-        status = LIBRARY.madkv_tx_end(self.handle)
-        with contextlib.suppress(Exception):
-            while status == _Status.PENDING:
-                answer = await self.step(self.calls)
-                status = LIBRARY.madkv_tx_resume(self.handle, answer, len(answer))
+        status, requests = LIBRARY.madkv_tx_end(self.handle), []
+        while status == _Status.PENDING:
+            requests.append(Request.of_step(self.state))
+            status = LIBRARY.madkv_tx_resume(self.handle, None, 0)
+        if requests:
+            with contextlib.suppress(Exception):
+                self.calls.transport.post(requests)
 
     def error(self, status: int) -> Exception:
         problem = self.state.problem.decode()
@@ -85,7 +92,8 @@ class _Core:
             return OutOfRange(problem)
         if status == _Status.HUNG_UP:
             return MemoryError(problem)
-        return Error(problem, Outcome.FAILED, timed_out=status == _Status.TIMEOUT)
+        return Error(problem, Outcome.UNKNOWN if status == _Status.UNKNOWN else Outcome.FAILED,
+                     timed_out=status == _Status.TIMEOUT)
 
 
 class Attempt:
@@ -105,21 +113,21 @@ class Attempt:
         if self.has_ended:
             raise ValueError("the transaction has ended; use it only inside the function that transact runs")
         if self.has_conflict:
-            raise Conflict()
+            raise _Conflict()
 
     def _require_ok(self, status: int) -> None:
         if status == _Status.NOT_HELD:
             self._guarded[self._core.state.which]._judge_fence(has_failed=True)
         if status in (_Status.CONFLICT, _Status.NOT_HELD):
             self.has_conflict = True
-            raise Conflict()
+            raise _Conflict()
         if status != _Status.OK:
             raise self._core.error(status)
 
-    async def _complete(self, status: int, calls: Calls) -> None:
+    async def _complete(self, status: int, timeout: Seconds | None = None) -> None:
         had_ended = self.has_ended
         while status == _Status.PENDING:
-            answer = await self._core.step(calls)
+            answer = await self._core.step(self._core.calls.within(timeout))
             if not had_ended:  # a task may outlive the function, and must not disturb the next run
                 self._require_running()
             status = LIBRARY.madkv_tx_resume(self._core.handle, answer, len(answer))
@@ -142,14 +150,14 @@ class Attempt:
         async with self._reading:
             self._require_running()
             self._set_conditions(self._locks)
-            await self._complete(function(self._core.handle, *arguments, RawPage()), self._core.calls.within(timeout))
+            await self._complete(function(self._core.handle, *arguments, RawPage()), timeout)
             pairs, page, key, value = [], self._core.state.pairs, RawBytes(), RawBytes()
             while LIBRARY.madkv_page_next(page, key, value):
                 pairs.append((key.copy(), value.copy()))
             return pairs
 
     async def begin(self) -> None:
-        await self._complete(LIBRARY.madkv_tx_begin(self._core.handle), self._core.calls)
+        await self._complete(LIBRARY.madkv_tx_begin(self._core.handle))
 
     async def read(self, keys: list[bytes]) -> list[bytes | None]:
         raw = (RawKey * len(unique := dict.fromkeys(keys)))(*[(key, len(key)) for key in unique])
@@ -178,7 +186,7 @@ class Attempt:
             with contextlib.ExitStack() as fences:
                 for lock in self._locks:
                     fences.enter_context(lock._giving_up(self._deleted))
-                await self._complete(LIBRARY.madkv_tx_commit(self._core.handle), self._core.calls)
+                await self._complete(LIBRARY.madkv_tx_commit(self._core.handle))
 
 
 def require_transaction(function: Callable[..., object]) -> None:
@@ -190,22 +198,21 @@ def require_transaction(function: Callable[..., object]) -> None:
 async def transact(calls: Calls, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
     """Only a conflict leads to another attempt, and then nothing was written."""
     core = _Core(calls)
-    while True:
-        state = Attempt(core)
-        try:
-            await state.begin()
-            result = await attempt(state)
-            await state.commit()
-        except Exception:  # pylint: disable=broad-except  # the function may have wrapped the Conflict
-            if state.has_conflict:
-                continue
-            state.has_ended = True
-            await core.end()
-            raise
-        finally:
-            state.has_ended = True
-        await core.end()
-        return result
+    try:
+        while True:
+            state = Attempt(core)
+            try:
+                await state.begin()
+                result = await attempt(state)
+                await state.commit()
+                return result
+            except Exception:  # pylint: disable=broad-except  # the function may have wrapped the _Conflict
+                if not state.has_conflict:
+                    raise
+            finally:
+                state.has_ended = True
+    finally:
+        core.end()
 
 
 class _Writes:

@@ -129,6 +129,13 @@ class Transport(abc.ABC):
             raise requests[0].given_up(f"{dispatcher.why_closed} during the call") from dispatcher.failure
         return results
 
+    def post(self, requests: Sequence[Request]) -> None:
+        """Makes short calls whose results do not matter."""
+        dispatcher = self.shared(Dispatcher)
+        self.start(dispatcher)
+        calls = [Call(request, None, Waiters()) for request in requests]
+        dispatcher.driver.carry_out(functools.partial(dispatcher.submit, calls))
+
     @abc.abstractmethod
     def start(self, shared: Shared) -> None:
         """Makes sure that a driver works for it."""

@@ -59,6 +59,9 @@ enum tx_status tx_fail(struct tx *self, enum tx_status status, const char *probl
 
 enum tx_status tx_bad_answer(struct tx *self)
 {
+    if (self->step.call.op == WIRE_KV_CHECK && self->run.is_committing)
+        return tx_fail(self, TX_UNKNOWN,
+                       "the answer is malformed: may or may not have been applied");
     return tx_fail(self, TX_FAILED, "the answer is malformed: nothing was changed");
 }
 
@@ -86,6 +89,8 @@ enum tx_status tx_need_guards(struct tx *self, size_t more)
 enum tx_status tx_require(struct tx *self, const struct wire_guard *guards, size_t count)
 {
     struct tx_table *conditions = &self->run.conditions;
+    if (self->run.has_conflict)
+        return TX_CONFLICT;
     if (count > conditions->count && tx_need_guards(self, count - conditions->count) != TX_OK)
         return TX_INVALID;
     tx_table_cut(conditions, 0);

@@ -30,6 +30,7 @@ enum tx_status {
     TX_OUT_OF_RANGE, /* the amounts for one key do not fit 64 bits */
     TX_TIMEOUT,      /* conflicts have lasted until the deadline */
     TX_FAILED,       /* an answer makes no sense */
+    TX_UNKNOWN,      /* that of a commit makes none */
 };
 
 #define TX_IF_NEW (UINT64_C(1) << 62) /* added to a TTL: a key that exists keeps its own */
@@ -75,8 +76,8 @@ enum tx_status tx_scan(struct tx *self, const struct wire_range *range);
 enum tx_status tx_write(struct tx *self, const struct wire_effect *effect);
 /* Replaces the run's conditions, which must hold at its commit. It is never pending. */
 enum tx_status tx_require(struct tx *self, const struct wire_guard *guards, size_t count);
-enum tx_status tx_commit(struct tx *self);
-/* Gives up its turns. Without this, others wait a moment longer. */
+enum tx_status tx_commit(struct tx *self, wire_time now);
+/* Gives up its turns. Without this, others wait a moment longer. Its steps need no answers. */
 enum tx_status tx_end(struct tx *self);
 
 const struct tx_step *tx_step(const struct tx *self);

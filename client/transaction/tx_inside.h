@@ -31,7 +31,8 @@ struct tx_run {
     struct buf *views;         /* of its snapshot; NULL: it has none */
     uint64_t guard_cost;       /* keys that its reads have checked again */
     wire_time since;           /* when the function began */
-    bool has_conflict;
+    bool reads_present;        /* it opens no snapshot merely to save work */
+    bool has_conflict, is_committing;
 };
 
 /* The read at hand. */
@@ -49,6 +50,7 @@ struct tx_retry {
     unsigned runs;            /* that have begun */
     unsigned lost_commits;    /* how many */
     unsigned vain_runs;       /* since it last added a turn, or paused */
+    bool tries_present;       /* the next run reads the present */
     bool has_remedy;          /* the next run does something new against the conflict */
     wire_time pause;          /* that is due before the next run */
     wire_time pause_max;      /* of the next pause */

@@ -120,7 +120,8 @@ static enum wire_read_mode choose_mode(struct tx *self)
     if (run->views != NULL)
         return WIRE_READ_AT;
     run->guard_cost += run->reads.count + run->ranges.count + run->range_keys;
-    const bool opens = self->wants_snapshot || run->guard_cost > GUARD_COST_MAX;
+    const bool opens =
+        self->wants_snapshot || (run->guard_cost > GUARD_COST_MAX && !run->reads_present);
     return opens && !self->is_old_service ? WIRE_READ_OPEN : WIRE_READ_NOW;
 }
 

@@ -5,6 +5,8 @@
  *   - It does not send a commit that writes a key at which others queue: it queues, too. Readers of that
  *     key do not, or one change of a key that all transactions read would serialize them for good.
  *   - It keeps its turns for a few runs, since commits that were under way may still beat it.
+ *   - Now and then a writer reads each key only when the function asks, and at the present. The
+ *     function may cause a write outside the transaction, and then read that key.
  *   - If nothing of this helps, it gives up its turns, and pauses for a time that doubles. */
 #include "client/transaction/tx_inside.h"
 
@@ -20,7 +22,8 @@ enum {
 #define PAUSE_MAX (100 * WIRE_MS)
 #define NOTICE_AFTER (3 * WIRE_SECOND)
 #define JOIN_TIMEOUT (3 * WIRE_SECOND) /* then it runs without the turn */
-#define LEAVE_TIMEOUT WIRE_SECOND
+#define JOIN_TIME (750 * WIRE_MS)      /* that one call for a turn may wait */
+#define LEAVE_TIMEOUT (250 * WIRE_MS)
 
 /* --- conflicts -------------------------------------------------------------------------------- */
 
@@ -73,6 +76,7 @@ enum tx_status tx_lose(struct tx *self, const struct tx_entry *read, bool at_wri
                may_add_turn(self, key_of(read))) {
         add_turn(retry, key_of(read));
     }
+    retry->tries_present = at_write && retry->lost_commits % 4 == 3;
     return TX_CONFLICT;
 }
 
@@ -84,10 +88,16 @@ static void yield_at(struct tx *self, const struct tx_table *reads)
             tx_lose(self, read, true);
 }
 
-/* Past the deadline no run would follow, so this one takes its chance. */
+/* Near its deadline a transaction takes its chance without a turn. */
+static bool has_time_to_queue(const struct tx *self, wire_time run_time)
+{
+    return self->deadline - self->now > JOIN_TIME + run_time;
+}
+
 bool tx_yields(struct tx *self)
 {
-    if (self->run.contended.count == 0 || self->now >= self->deadline)
+    if (self->run.contended.count == 0 ||
+        !has_time_to_queue(self, 2 * (self->now - self->run.since)))
         return false;
     yield_at(self, &self->run.reads);
     yield_at(self, &self->run.ranges);
@@ -133,11 +143,11 @@ static enum tx_status send_turn(struct tx *self, struct span key, uint64_t hold_
     return TX_PENDING;
 }
 
-/* After a failure the other turns end by themselves. */
 static enum tx_status hear_left(struct tx *self, struct span answer)
 {
     struct tx_retry *retry = &self->retry;
-    tx_table_cut(&retry->joined, answer.size == 0 ? retry->kept : retry->joined.count - 1);
+    (void)answer;
+    tx_table_cut(&retry->joined, retry->joined.count - 1);
     return advance(self);
 }
 
@@ -182,7 +192,8 @@ static enum tx_status advance(struct tx *self)
         self->hear = hear_pause;
         return TX_PENDING;
     }
-    if (retry->granted < retry->turns.count) {
+    if (retry->granted < retry->turns.count &&
+        has_time_to_queue(self, (wire_time)retry->hold_ms * WIRE_MS)) {
         const struct span key = buf_span(retry->turns.entries[retry->granted].name);
         tx_table_add(&retry->joined, key, false);
         return send_turn(self, key, retry->hold_ms, hear_turn);
@@ -235,6 +246,11 @@ enum tx_status tx_begin(struct tx *self, wire_time now)
         plan_next_run(self);
     self->retry.runs++;
     tx_run_clear(&self->run);
+    if (self->retry.tries_present) {
+        self->run.reads_present = true;
+        self->run.prefetch = TX_PREFETCH_NONE;
+        self->wants_snapshot = self->retry.tries_present = false;
+    }
     return advance(self);
 }
 

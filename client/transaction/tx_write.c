@@ -175,8 +175,12 @@ static enum tx_status hear_conditions(struct tx *self, struct span answer)
     return tx_send(self, WIRE_KV_LOOK, WIRE_READ_NOW, hear_commit);
 }
 
-enum tx_status tx_commit(struct tx *self)
+enum tx_status tx_commit(struct tx *self, wire_time now)
 {
+    if (self->run.is_committing)
+        return tx_fail(self, TX_INVALID, "given a second commit, expected one for each run");
+    self->run.is_committing = true;
+    self->now = now;
     self->hear = NULL;
     if (self->run.has_conflict || tx_yields(self))
         return TX_CONFLICT;

@@ -2,7 +2,7 @@
  *
  *     NOW or OPEN   takes the first mark of each partition
  *     SINCE         takes the second mark, and reads the parts; usually that ends the call
- *     AT            reads the uncertain parts again, now that the homes' decisions are known
+ *     AT            reads the undecided parts again, now that the homes' decisions are known
  *
  * A client that has a snapshot needs only the last round. If a part of a new snapshot stays uncertain,
  * the rounds begin anew. The last resort is a read-only transaction. The first two rounds then run while
@@ -14,8 +14,9 @@
 
 #include <stdlib.h>
 
-enum { TRIES_MAX = 8 };      /* then the read takes locks */
-#define GRACE (20 * WIRE_MS) /* for a partition that the call does not need */
+enum { TRIES_MAX = 8 };         /* then the read takes locks */
+#define PATIENCE (50 * WIRE_MS) /* after this time, two tries are enough */
+#define GRACE (20 * WIRE_MS)    /* for a partition that the call does not need */
 
 /* Returns NULL if no client waits for the rounds any more. */
 static struct txn_request *request_of(const struct deal *deal)
@@ -181,14 +182,17 @@ static bool conclude(struct conductor *self, struct deal *deal)
         begin_round(self, deal, WIRE_READ_SINCE);
         return true;
     }
-    if (deal->round == WIRE_READ_SINCE && (mode == WIRE_READ_OPEN || state != WIRE_READ_DONE))
+    if (deal->round == WIRE_READ_SINCE && (mode == WIRE_READ_OPEN || state == WIRE_READ_UNDECIDED))
         join_marks(self, deal);
     if (deal->partner != NULL) {
         resume_partner(self, deal);
     } else if (state == WIRE_READ_DONE || mode == WIRE_READ_AT) {
         answer(self, deal, state);
-    } else if (deal->round == WIRE_READ_SINCE || ++deal->looks < TRIES_MAX) {
-        begin_round(self, deal, deal->round == WIRE_READ_SINCE ? WIRE_READ_AT : mode);
+    } else if (deal->round == WIRE_READ_SINCE && state == WIRE_READ_UNDECIDED) {
+        begin_round(self, deal, WIRE_READ_AT);
+        return true;
+    } else if (++deal->looks < (self->now - deal->request->since < PATIENCE ? TRIES_MAX : 2)) {
+        begin_round(self, deal, mode);
         return true;
     } else {
         look_give_up(self, deal);

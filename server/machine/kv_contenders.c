@@ -20,6 +20,8 @@ struct kv_contender {
     uint64_t joined_ahead; /* ... and how many were ahead of it then */
     uint64_t answer_ms;    /* its call waits until then; 0: it does not wait */
     uint64_t until_ms;     /* then it is dropped */
+    bool is_granted;       /* it was told that it has the turn */
+    bool has_left;         /* it stays only so that its waiting call does not join anew */
 };
 
 static void set_answer_time(struct kv_contenders *self, struct kv_contender *one, uint64_t time_ms)
@@ -49,7 +51,7 @@ static struct kv_contender **find(struct kv_contenders *self, const struct wire_
         if ((*link)->until_ms <= now_ms) {
             drop(self, link);
         } else {
-            *ahead += (*link)->key_hash == hash;
+            *ahead += (*link)->key_hash == hash && !(*link)->has_left;
             link = &(*link)->next;
         }
     }
@@ -71,10 +73,16 @@ bool kv_contenders_ask(struct kv_contenders *self, const struct wire_turn *turn,
     uint64_t ahead;
     struct kv_contender **link = find(self, turn, now_ms, &ahead), *own = *link;
     *answer = (struct wire_turn_answer){.is_granted = ahead == 0};
-    if (turn->hold_ms == 0 || (own == NULL && self->count == WIRE_CONTENDERS_MAX)) {
+    if (turn->hold_ms == 0 && own != NULL && own->answer_ms != 0 && !own->has_left) {
+        own->has_left = true;
+        self->changes++;
+        return true;
+    }
+    if (turn->hold_ms == 0 || (own != NULL && own->has_left) ||
+        (own == NULL && self->count == WIRE_CONTENDERS_MAX)) {
+        answer->pause_ms = own == NULL ? PAUSE_MS_MAX : 0;
         if (own != NULL)
             drop(self, link);
-        answer->pause_ms = PAUSE_MS_MAX;
         return true;
     }
     if (own == NULL) {
@@ -91,6 +99,7 @@ bool kv_contenders_ask(struct kv_contenders *self, const struct wire_turn *turn,
         own->until_ms = own->answer_ms + WIRE_LOG_TIME_STEP_MS_MAX;
         return false;
     }
+    own->is_granted = answer->is_granted;
     answer->pause_ms = own->answer_ms == 0 ? pause_of(own, ahead, now_ms) : 0;
     own->until_ms = now_ms + (ahead == 0 ? turn->hold_ms : answer->pause_ms + RETURN_MS);
     set_answer_time(self, own, 0);
@@ -101,7 +110,25 @@ bool kv_contenders_delay(struct kv_contenders *self, const struct wire_turn *tur
 {
     uint64_t ahead;
     const struct kv_contender *own = *find(self, turn, now_ms, &ahead);
-    return own != NULL && ahead > 0 && now_ms < own->answer_ms;
+    return own != NULL && !own->has_left && ahead > 0 && now_ms < own->answer_ms;
+}
+
+/* The founder of a queue keeps its turn: the commit may be from before the queue. */
+static void pass_turn(struct kv_contenders *self, struct span key)
+{
+    const uint64_t hash = wire_hash(key);
+    struct kv_contender **link = &self->buckets[hash % KV_CONTENDER_BUCKETS];
+    while (*link != NULL && (*link)->key_hash != hash)
+        link = &(*link)->next;
+    if (*link != NULL && (*link)->joined_ahead > 0 && (*link)->is_granted)
+        drop(self, link);
+}
+
+void kv_contenders_note_commit(struct kv_contenders *self, const struct wire_check *part)
+{
+    for (size_t i = 0; part->guard_count > 0 && i < part->effect_count; i++)
+        if (wire_effect_changes(part->effects[i].kind))
+            pass_turn(self, part->effects[i].key);
 }
 
 bool kv_contenders_have(const struct kv_contenders *self, struct span key, uint64_t now_ms)

@@ -8,6 +8,7 @@
 #ifndef MADKV_SERVER_KV_CONTENDERS_H
 #define MADKV_SERVER_KV_CONTENDERS_H
 
+#include "wire/kv/check.h"
 #include "wire/kv/turn.h"
 
 enum { KV_CONTENDER_BUCKETS = 256 };
@@ -26,6 +27,9 @@ bool kv_contenders_ask(struct kv_contenders *self, const struct wire_turn *turn,
                        struct wire_turn_answer *answer);
 /* Returns true if a call that had to wait still has to. */
 bool kv_contenders_delay(struct kv_contenders *self, const struct wire_turn *turn, uint64_t now_ms);
+/* A transaction has committed with that part. It probably had the turns of the keys that it wrote,
+ * so they pass on now, a round trip before its client gives them up. */
+void kv_contenders_note_commit(struct kv_contenders *self, const struct wire_check *part);
 /* Returns true if the key has a queue. */
 bool kv_contenders_have(const struct kv_contenders *self, struct span key, uint64_t now_ms);
 /* Drops the silent contenders; with UINT64_MAX, all. */

@@ -193,7 +193,10 @@ static enum wire_status run_check(struct kv_machine *self, const struct request 
 
 static enum wire_status run_read(struct kv_machine *self, const struct request *request)
 {
-    const struct kv_reading reading = {&self->store, &self->contenders, &self->room, &request->call, &self->check};
+    const struct kv_reading reading = {&self->store, &self->contenders, &self->room, &request->call, &self->check,
+                                       request->time_ms};
+    if (reading.store->share.owns_none) /* a later incarnation may have commit records that a mark here would lack */
+        return refuse(self, request->answer);
     if (request->call.op == WIRE_KV_READ)
         kv_parting_count(&self->parting, &self->check, self->store.share.now.tags, self->store.now_ms);
     return kv_read(&reading, request->answer);
@@ -444,6 +447,13 @@ static struct smr_copies weigh_copies(void *self, struct span body, size_t growt
     return copies;
 }
 
+static bool has_committed(const struct request *request)
+{
+    enum wire_check_outcome outcome;
+    return (request->call.op == WIRE_KV_CHECK || request->call.op == WIRE_KV_DECIDE) &&
+           !wire_checked_open(wire_writer_span(request->answer), &outcome, &(size_t){0}).bad && outcome == WIRE_CHECK_HELD;
+}
+
 static enum wire_status kv_apply(void *self, const struct smr_moment *moment, struct span body,
                                  struct wire_writer *answer)
 {
@@ -472,6 +482,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     if ((moment->features & WIRE_FEATURE_VERSIONS) != 0)
         request.version = kv_store_version(&machine->store, place);
     enum wire_status status = run(machine, &request);
+    if (machine->contenders.waiting > 0 && has_committed(&request))
+        kv_contenders_note_commit(&machine->contenders, &machine->check);
     if (!wire_kv_is_of_moves(request.call.op))
         kv_turn_note(&machine->store, &request.call, &machine->check, status);
     return status;
@@ -571,7 +583,7 @@ static enum smr_urge urge_of(const struct kv_machine *machine)
 {
     enum smr_urge urge = machine->is_awaited ? SMR_URGE_READ : kv_sweep_urge(&machine->sweep, &machine->store);
     enum smr_urge purge = machine->goes_on_purging ? SMR_URGE_NOW : SMR_URGE_SOON;
-    if (urge == SMR_URGE_NONE && machine->contenders.waiting > 0)
+    if (urge == SMR_URGE_NONE && machine->contenders.count > 0)
         urge = SMR_URGE_SOON; /* turns end by log time */
     return machine->store.share.is_purging && purge > urge ? purge : urge;
 }

@@ -54,9 +54,10 @@ enum smr_reach kv_reach(struct span body, uint32_t partitions, struct span divis
     enum wire_kv_op op = wire_kv_op_of(body);
     /* These use the API's second quota, so that blocked writes cannot crowd out the calls that
      * unblock them. */
-    if (wire_kv_is_of_deals(op) || op == WIRE_KV_READ_PART ||
-        (wire_kv_is_of_moves(op) && op != WIRE_KV_COPY))
+    if (wire_kv_is_of_deals(op) || (wire_kv_is_of_moves(op) && op != WIRE_KV_COPY))
         return SMR_REACH_PART;
+    if (op == WIRE_KV_READ_PART && wire_kv_call_decode_with(body, &call, &check) == WIRE_OK)
+        return wire_read_of(call.value).mode == WIRE_READ_AT ? SMR_REACH_OWN : SMR_REACH_PART;
     if (!wire_kv_is_check(op) || (partitions == 1 && division.size == 0) ||
         wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return SMR_REACH_OWN;

@@ -3,7 +3,12 @@
 #include "server/machine/kv_deal.h"
 #include "server/store/kv_view.h"
 
-enum { ONE_READ_MS = 1000 }; /* the life of a snapshot that serves only the call that takes it */
+enum {
+    ONE_READ_MS = 1000, /* the life of a snapshot that serves only the call that takes it */
+    LOCK_WAIT_MS = 100, /* then a read of the present gives way to a snapshot */
+    END_WAIT_MS =
+        10000, /* then a read of a snapshot gives up; its coordinator has done so before */
+};
 
 /* An answer while it is made. */
 struct draft {
@@ -42,6 +47,11 @@ static struct wire_read_mark take_mark(struct kv_store *store, enum wire_read_mo
                                    .prepared = wire_writer_span(&draft->prepared)};
 }
 
+static bool has_waited(const struct kv_reading *self, uint64_t time_ms)
+{
+    return self->since_ms != 0 && self->store->now_ms > self->since_ms + time_ms;
+}
+
 /* Fills in room->checked. */
 static void evaluate(const struct kv_reading *self)
 {
@@ -73,19 +83,21 @@ static void read_view(const struct kv_reading *self, const struct wire_read *rea
     store->view = &view;
     evaluate(self);
     store->view = NULL;
-    draft->waits = view.meets_part && !view.is_uncertain && read->mode == WIRE_READ_AT;
-    if (view.is_uncertain || view.meets_part)
-        draft->state = WIRE_READ_UNCERTAIN;
+    draft->waits = view.meets_part && view.state == WIRE_READ_DONE && read->mode == WIRE_READ_AT &&
+                   !has_waited(self, END_WAIT_MS);
+    draft->state =
+        view.state == WIRE_READ_DONE && view.meets_part ? WIRE_READ_UNDECIDED : view.state;
 }
 
-/* On one partition one mark is a snapshot. Many keys may never be unlocked all at once, so such a
- * read does not wait: its client opens a snapshot, which passes the locks. */
+/* On one partition one mark is a snapshot. A read has no place in the lock queue, so it waits
+ * only briefly. Its client then opens a snapshot, which passes the locks. */
 static void read_present(const struct kv_reading *self, enum wire_read_mode mode,
                          struct draft *draft)
 {
     if (kv_deal_blocks(self->store, self->check)) {
-        draft->state = WIRE_READ_UNCERTAIN;
-        draft->waits = mode == WIRE_READ_OPEN || !self->call->needs_ranges;
+        draft->state = WIRE_READ_UNDECIDED;
+        draft->waits =
+            mode == WIRE_READ_OPEN || (self->since_ms != 0 && !has_waited(self, LOCK_WAIT_MS));
         return;
     }
     evaluate(self);

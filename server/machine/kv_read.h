@@ -12,6 +12,7 @@ struct kv_reading {
     struct kv_check_room *room;      /* scratch */
     const struct wire_kv_call *call; /* the partition owns its keys */
     const struct wire_check *check;  /* of the call */
+    uint64_t since_ms;               /* log time when it came; 0: it came through the log */
 };
 
 /* Returns WIRE_STATUS_OK and appends the answer, or SMR_NOT_NOW: the call waits for an END. */

@@ -1,5 +1,20 @@
 #include "server/store/kv_view.h"
 
+enum { ENTRY_WORK = 1024, WORK_MAX = 128 * 1024 * ENTRY_WORK };
+
+static void spoil(struct kv_view *view, enum wire_read_state state)
+{
+    view->state = state > view->state ? state : view->state;
+}
+
+/* A scan may pass any number of hidden keys. A new snapshot has none, so the call asks for that. */
+static void charge(struct kv_view *view, size_t bytes)
+{
+    view->work += bytes + view->given.visible.size + view->given.uncertain.size;
+    if (view->work > WORK_MAX)
+        spoil(view, WIRE_READ_LOST);
+}
+
 /* Turns *stored from the key's present value into that of the view. Returns false if it has none. */
 static bool undo(struct kv_store *store, struct span key, struct span *stored)
 {
@@ -7,14 +22,15 @@ static bool undo(struct kv_store *store, struct span key, struct span *stored)
     const struct wire_view *given = &view->given;
     const struct kv_undo_entry *entry = kv_undo_find(&store->undo, given, key);
     if (entry != NULL) {
-        view->is_uncertain |= entry->first <= given->last;
-        view->is_uncertain |= wire_ids_have(given->uncertain, &entry->deal);
+        if (entry->first <= given->last || wire_ids_have(given->uncertain, &entry->deal))
+            spoil(view, entry->deal.reign == 0 ? WIRE_READ_UNCERTAIN : WIRE_READ_UNDECIDED);
         *stored = entry->stored;
     }
     const uint64_t expiry = kv_value_expiry(*stored);
     if (expiry == 0 || expiry > given->alive_ms)
         return stored->size > 0;
-    view->is_uncertain |= expiry > given->gone_ms;
+    if (expiry > given->gone_ms)
+        spoil(view, WIRE_READ_UNCERTAIN);
     store->meets_end |= expiry > store->now_ms && expiry <= store->asked_ms;
     return false;
 }
@@ -36,10 +52,13 @@ static void look_for_parts(struct kv_store *store, const struct wire_bounds *bou
     if (!kv_deals_seek(&store->deals, &locked, false, bounds->to))
         return;
     const struct kv_prepared *part = TAILQ_FIRST(&store->deals.kept);
-    for (; part != NULL && !view->meets_part; part = TAILQ_NEXT(part, link))
+    for (; part != NULL && !view->meets_part && view->state == WIRE_READ_DONE;
+         part = TAILQ_NEXT(part, link)) {
+        charge(view, ENTRY_WORK / 8);
         view->meets_part = (wire_ids_have(view->given.visible, &part->deal) ||
                             wire_ids_have(view->given.uncertain, &part->deal)) &&
                            changes_any(part, bounds);
+    }
 }
 
 bool kv_view_get(struct kv_store *store, struct span key, struct span *stored)
@@ -67,11 +86,12 @@ static void hand_on(struct merge *self, struct span key, struct span stored)
 {
     if (self->has_changed && span_equal(key, self->changed)) {
         struct wire_bounds rest = self->covered;
+        charge(self->store->view, ENTRY_WORK);
         wire_bounds_go_past(&rest, key);
         self->has_changed = kv_undo_seek(&self->store->undo, &rest, &self->changed);
     }
     self->has_ended = undo(self->store, key, &stored) && !self->visit(self->context, key, stored);
-    self->has_ended |= self->store->view->is_uncertain;
+    self->has_ended |= self->store->view->state != WIRE_READ_DONE;
     if (self->has_ended)
         wire_bounds_end_at(&self->covered,
                            span_of(memcpy(self->last, key.data, key.size), key.size));

@@ -5,11 +5,12 @@
 
 #include "server/store/kv_store.h"
 
-/* One call's use of a view. If it sets a flag, all that the call has read is void. */
+/* One call's use of a view.  */
 struct kv_view {
-    struct wire_view given; /* the undo log must serve it */
-    bool is_uncertain;      /* the call has met an uncertain key */
-    bool meets_part;        /* a part that the view names has yet to change a key of the call */
+    struct wire_view given;     /* the undo log must serve it */
+    enum wire_read_state state; /* unless it is DONE, all that the call has read is void */
+    size_t work;                /* that no limit of a page or a guard counts, in bytes */
+    bool meets_part;            /* a part that the view names has yet to change a key of the call */
 };
 
 /* These use store->view, and are otherwise like kv_store_get and kv_store_scan. */

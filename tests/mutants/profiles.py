@@ -52,6 +52,8 @@ PROFILES = {
     "transactions": focus("transactions,partitions,crash_leader,client_crash,few_transactions"),
     "hot keys": ["--scenario", "hot_keys", "--always", "transactions"],
     "ranges": focus("transactions,ranges,partitions"),
+    "functions": ["--scenario", "snapshots", "--always", "transactions,ranges,functions,partitions",
+                  "--only", f"transactions,ranges,functions,partitions,{BASE}"],
     "resizes": focus("replicas,amid_change,crash_leader,isolate"),
     "resizes of quepaxa": focus("replicas,amid_change,crash_leader,isolate", "quepaxa"),
     "resized managers": focus("managers,amid_change,crash,wipes,replace"),

@@ -106,7 +106,7 @@ static void take_pairs(struct sim *sim, const struct sim_function *self, const s
         sim_fail(sim, "transaction %" PRIu64 " reads a wrong key", self->reader);
 }
 
-static enum tx_status commit(struct sim *sim, struct sim_function *self)
+static enum tx_status commit(struct sim *sim, struct sim_function *self, wire_time now)
 {
     struct wire_check check;
     check.effect_count = 0;
@@ -115,7 +115,7 @@ static enum tx_status commit(struct sim *sim, struct sim_function *self)
         self->writer = sim_serial_begin_writer(sim, self->reader, &check);
     for (size_t i = 0; i < check.effect_count; i++)
         tx_write(self->tx, &check.effects[i]);
-    return tx_commit(self->tx);
+    return tx_commit(self->tx, now);
 }
 
 /* Each run of a reader gets at least one query further, unless its answers are too large. */
@@ -154,7 +154,7 @@ static enum tx_status go_on(struct sim *sim, struct sim_client *client)
         take_pairs(sim, self, &self->queries[self->read_count++]);
     }
     if (self->read_count == self->query_count)
-        return commit(sim, self);
+        return commit(sim, self, time_at(sim, client));
     return read_query(self->tx, &self->queries[self->read_count]);
 }
 
@@ -168,7 +168,8 @@ static void count_answer(struct sim *sim, const struct client_call *call, struct
         wire_read_answer_decode(answer, &said) != WIRE_OK)
         return;
     sim->happenings->view_reads += said.state == WIRE_READ_DONE;
-    sim->happenings->views_uncertain += said.state == WIRE_READ_UNCERTAIN;
+    sim->happenings->views_uncertain +=
+        said.state == WIRE_READ_UNCERTAIN || said.state == WIRE_READ_UNDECIDED;
     sim->happenings->views_lost += said.state == WIRE_READ_LOST;
 }
 

@@ -47,7 +47,7 @@
     X(FENCE,    fence,    PLAIN,   NODE,  FENCES,   DEAL,  BODY,  OWN,     run_fence)              \
     X(READ,     read,     QUERY,   READ,  VERSIONS, LOCAL, CHECK, OWN,     run_read)               \
     X(READ_PART, read_part, QUERY, NODE,  VERSIONS, LOCAL, CHECK, OWN,     run_read)               \
-    X(TURN,     turn,     QUERY,   WRITE, NOTHING,  LOCAL, BODY,  OWN,     run_turn)
+    X(TURN,     turn,     QUERY,   WRITE, VERSIONS, LOCAL, BODY,  OWN,     run_turn)
 /* clang-format on */
 
 enum wire_kv_op {

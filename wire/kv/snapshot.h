@@ -47,9 +47,11 @@ enum wire_error wire_read_decode(struct span bytes, struct wire_read *read,
 /* Decodes bytes that wire_read_decode has accepted. */
 struct wire_read wire_read_of(struct span bytes);
 
+/* From the best to the worst. */
 enum wire_read_state {
     WIRE_READ_DONE,
-    WIRE_READ_UNCERTAIN, /* see above; without a snapshot: a lock is in the way */
+    WIRE_READ_UNDECIDED, /* the result depends on when a prepared part commits */
+    WIRE_READ_UNCERTAIN, /* it depends on another change, or on an expiry */
     WIRE_READ_LOST,      /* the snapshot lacks a partition, or its leader lacks the old values */
     WIRE_READ_STATES
 };

@@ -51,6 +51,32 @@ static bool use_locks(struct madkv *kv, const char *name)
     return is_well && madkv_lease_forget(kv, waiter);
 }
 
+/* Another write makes its first run lose, so the second one takes a turn. */
+static bool update(struct madkv_tx *tx, void *argument)
+{
+    struct madkv **disturber = argument;
+    struct madkv_bytes key, value, sum;
+    struct madkv_page pairs;
+    bool found;
+    madkv_tx_require(tx, &(struct madkv_guard){.kind = MADKV_ABSENT, .key = "none", .key_size = 4},
+                     1);
+    madkv_tx_get(tx, "t", 1, &found, &value);
+    madkv_tx_delete(tx, "t", 1);
+    madkv_tx_add(tx, "t", 1, 7, MADKV_IF_NEW(60000));
+    madkv_tx_get(tx, "t", 1, &found, &sum);
+    madkv_tx_scan(tx, &(struct madkv_range){.prefix = "t", .prefix_size = 1}, false, &pairs);
+    if (*disturber != NULL)
+        madkv_put(*disturber, "t", 1, "1", 1, NULL);
+    *disturber = NULL;
+    return madkv_page_next(&pairs, &key, &value) && found && *sum.data == '7' && *value.data == '7';
+}
+
+static bool use_transaction(struct madkv *kv)
+{
+    struct madkv *disturber = kv;
+    return madkv_transact(kv, update, &disturber) == MADKV_TX_OK;
+}
+
 static bool use_watch(struct madkv *kv)
 {
     const struct madkv_watching what = {.prefix = "k", .prefix_size = 1};
@@ -76,7 +102,8 @@ static bool use(struct madkv *kv, const char *name)
            madkv_put(kv, "k2", 2, "v", 1, NULL) == MADKV_OK &&
            madkv_check(kv, NULL, 0, &add, 1, &checked) == MADKV_OK &&
            madkv_get_item(kv, "k2", 2, &item) == MADKV_OK &&
-           madkv_scan(kv, "k", 1, "l", 1) == MADKV_OK && use_watch(kv) && use_locks(kv, name);
+           madkv_scan(kv, "k", 1, "l", 1) == MADKV_OK && use_watch(kv) && use_transaction(kv) &&
+           use_locks(kv, name);
 }
 
 int main(int argc, char **argv)

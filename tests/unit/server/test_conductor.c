@@ -424,6 +424,23 @@ TEST_LOOP(test_participant_asks_the_home_about_a_part_that_stays_prepared_and_en
     ck_assert(wire_deal_equal(&ended, &prepared) && yes == (_i == 1));
 }
 
+/* The part is one of a read or reservation, of a member, or of an ordinary transaction. */
+TEST_LOOP(test_only_a_part_that_never_commits_ends_without_its_home, 0, 3)
+{
+    const uint64_t numbers[] = {wire_locker_number(3), wire_locker_number(3) + 1, 64};
+    bool is_aborted = false, yes = false;
+    begin();
+    prepared = (struct wire_deal){.home = 1, .reign = REIGN, .number = numbers[_i]};
+    for (int i = 0; i < 20; i++) {
+        pass(60 * WIRE_MS);
+        for (const struct wire_message *m; (m = said()) != NULL;)
+            is_aborted |=
+                wire_kv_op_of(buf_span(m->payload)) == WIRE_KV_END &&
+                wire_end_decode(call_of(m).value, &(struct wire_deal){0}, &yes) == WIRE_OK;
+    }
+    ck_assert(is_aborted == (_i == 0) && !yes);
+}
+
 TEST(test_transaction_leaves_the_queue_at_home_when_its_next_partition_is_silent)
 {
     struct locked locked = {.is_silent = true};
@@ -601,6 +618,8 @@ static void read_with_locks(int position, struct wire_message tries[PARTITIONS])
     give_reign(REIGN);
     for (uint32_t i = 0; i < PARTITIONS; i++)
         tries[i] = expect_call(i, WIRE_KV_TRY);
+    const struct wire_try try = try_of(&tries[0]);
+    ck_assert(wire_deal_only_locks(&try.deal));
 }
 
 TEST_LOOP(test_read_begins_anew_if_any_partition_has_lost_its_locks, 0, 4)

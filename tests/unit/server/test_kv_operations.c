@@ -7,6 +7,7 @@
 #include "wire/kv/check.h"
 #include "wire/kv/fill.h"
 #include "wire/kv/kv.h"
+#include "wire/kv/snapshot.h"
 #include "wire/kv/move.h"
 #include "wire/log/feature.h"
 
@@ -63,7 +64,7 @@ static const struct expected {
     {"kv.fence_calls", PLAIN, N, FENCE, FENCE, false, true},
     {"kv.read_calls", QUERY, R, VERSIONS, 0, false, false},
     {"kv.read_part_calls", QUERY, N, VERSIONS, 0, false, true},
-    {"kv.turn_calls", QUERY, W, 0, 0, false, false},
+    {"kv.turn_calls", QUERY, W, VERSIONS, 0, false, false},
 };
 
 static_assert(sizeof expected / sizeof *expected == WIRE_KV_OPS, "each operation has a line");
@@ -87,11 +88,14 @@ static void assert_traits(const struct smr_machine_ops *ops, struct span body)
     ck_assert_int_eq(wire_kv_call_decode(body, &call), WIRE_OK);
     const struct expected *wanted = &expected[call.op];
     const struct smr_traits traits = ops->describe(body);
+    const bool may_wait =
+        call.op == WIRE_KV_READ_PART && wire_read_of(call.value).mode == WIRE_READ_AT;
     ck_assert_msg(traits.kind == wanted->kind && traits.right == wanted->right &&
                       traits.needs == expected_needs(&call, wire_kv_is_any(body)) &&
                       traits.operation == (call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op) &&
                       (traits.subject != SMR_SUBJECT_ALL) == wanted->has_one_key &&
-                      (ops->reach(body, 1, span_of(NULL, 0)) == SMR_REACH_PART) == wanted->is_part,
+                      (ops->reach(body, 1, span_of(NULL, 0)) == SMR_REACH_PART) ==
+                          (wanted->is_part && !may_wait),
                   "%s", wanted->figure);
 }
 

@@ -17,6 +17,7 @@ static wire_time now;
 static void setup(void)
 {
     two_setup();
+    two_chore(SOURCE); /* the machine learns the log time */
     chance.state = 108;
     is_old = false;
     guards_sent = 0;
@@ -164,7 +165,7 @@ TEST_LOOP(test_transaction_does_what_the_same_plain_calls_do, 0, 2)
             if (below(3) == 0)
                 compare_read(tx);
         }
-        ck_assert_int_eq(complete(tx, tx_commit(tx)), TX_OK);
+        ck_assert_int_eq(complete(tx, tx_commit(tx, now)), TX_OK);
         for (uint64_t i = 0; i < KEYS; i++) {
             const struct wire_item own = two_effect(SOURCE, (struct wire_effect){.key = key_at(i)});
             const struct wire_item plain =
@@ -251,6 +252,7 @@ TEST_LOOP(test_function_runs_again_past_a_bound_only_if_its_reads_have_changed, 
         two_restart(SOURCE);
     ck_assert_uint_eq(two_figure(SOURCE, "kv.undo_bytes"), 0);
     tx_free(open_snapshot());
+    pass_log_time(0);
     ck_assert_str_eq(get(tx, "later"), is_disturbed ? "conflict" : "later=new ");
     tx_free(tx);
 }
@@ -290,7 +292,7 @@ TEST(test_many_pops_need_one_guard)
     }
     two_put(SOURCE, two_key(false, 299), "changed");
     guards_sent = 0;
-    ck_assert_int_eq(complete(tx, tx_commit(tx)), TX_CONFLICT);
+    ck_assert_int_eq(complete(tx, tx_commit(tx, now)), TX_CONFLICT);
     ck_assert_uint_eq(guards_sent, 1);
     tx_free(tx);
 }
@@ -305,7 +307,7 @@ TEST_LOOP(test_condition_of_a_reader_holds_at_its_moment_and_at_its_end, 0, 3)
     put("lock", _i == 1 ? "other" : "own");
     tx_require(tx, &(struct wire_guard){WIRE_GUARD_VALUE, span_text("lock"), 0, span_text("own")},
                1);
-    ck_assert_int_eq(complete(tx, tx_commit(tx)), expected[_i]);
+    ck_assert_int_eq(complete(tx, tx_commit(tx, now)), expected[_i]);
     tx_free(tx);
 }
 
@@ -333,6 +335,15 @@ TEST(test_snapshot_does_not_show_a_locked_pair_as_expired)
     struct tx *tx = open_snapshot();
     ck_assert_str_eq(found(tx, tx_get(tx, &read_by_part, 1)), "waits");
     tx_free(tx);
+}
+
+TEST(test_partition_without_slots_gives_no_mark)
+{
+    struct wire_writer body = {0};
+    wire_read_encode(&(struct wire_read){.mode = WIRE_READ_OPEN}, &body);
+    ck_assert_int_eq(two_call(TARGET, WIRE_KV_READ_PART, span_of(NULL, 0), wire_writer_span(&body)),
+                     WIRE_STATUS_WRONG_GROUP);
+    wire_writer_free(&body);
 }
 
 /* The home's commit record is in its first mark, in its second, was forgotten between, or in none. */
@@ -364,7 +375,7 @@ static enum tx_status update(struct tx *tx, const char *key, bool is_disturbed)
     if (is_disturbed)
         put("hot", "other");
     tx_write(tx, &(struct wire_effect){.kind = WIRE_EFFECT_PUT, .key = span_text(key)});
-    return complete(tx, tx_commit(tx));
+    return complete(tx, tx_commit(tx, now));
 }
 
 /* The first contender ends, or dies in its turn. */
@@ -420,5 +431,47 @@ TEST_LOOP(test_notice_and_timeout_name_the_key, 0, 2)
     } while (complete(tx, tx_begin(tx, now)) == TX_OK);
     ck_assert(notices == 1 && now == 10 * WIRE_SECOND);
     ck_assert_ptr_nonnull(strstr(tx_report(tx).problem, "the key 'hot': not applied"));
+    tx_free(tx);
+}
+
+TEST(test_contender_that_leaves_while_its_call_waits_does_not_join_again)
+{
+    static const struct wire_turn turns[] = {{.ticket = 1, .hold_ms = 250},
+                                             {.ticket = 2, .hold_ms = 250},
+                                             {.ticket = 2},
+                                             {.ticket = 2, .hold_ms = 250}};
+    for (int i = 0; i < 4; i++) {
+        struct wire_writer body = {0};
+        wire_turn_encode(&(struct wire_turn){span_text("hot"), turns[i].ticket, turns[i].hold_ms},
+                         &body);
+        ck_assert_int_eq(two_call(SOURCE, WIRE_KV_TURN, span_of(NULL, 0), wire_writer_span(&body)),
+                         i == 1 ? SMR_NOT_NOW : WIRE_STATUS_OK);
+        wire_writer_free(&body);
+    }
+    ck_assert_uint_eq(two_figure(SOURCE, "kv.contenders"), 1);
+}
+
+TEST(test_transaction_near_its_deadline_passes_the_queue)
+{
+    struct tx *first = begin(false), *late = begin(false);
+    update(first, "hot", true);
+    complete(first, tx_begin(first, now));
+    now = 4 * WIRE_SECOND; /* so long has its function taken */
+    ck_assert_int_eq(update(late, "hot", false), TX_OK);
+    ck_assert_int_eq(tx_commit(late, now), TX_INVALID);
+    tx_free(first);
+    tx_free(late);
+}
+
+TEST(test_function_ends_that_writes_a_key_outside_and_then_reads_it)
+{
+    struct tx *tx = begin(true);
+    enum tx_status status;
+    do {
+        get(tx, "first");
+        put("hot", "outside");
+        status = update(tx, "result", false);
+    } while (status == TX_CONFLICT && complete(tx, tx_begin(tx, now)) == TX_OK);
+    ck_assert_int_eq(status, TX_OK);
     tx_free(tx);
 }
