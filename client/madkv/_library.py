@@ -206,7 +206,8 @@ def _load() -> ctypes.CDLL:
             raise OSError(f"madkv found a libmadkv.so.0 without madkv_{name}, expected one as new as the package")
         function.restype, function.argtypes = result, arguments
         if name.startswith(("tx_", "page_")):  # these never block, so they keep the GIL
-            setattr(library, function.__name__, ctypes.PYFUNCTYPE(result, *arguments)((function.__name__, library)))
+            prototype = ctypes.PYFUNCTYPE(function.restype, *function.argtypes)
+            setattr(library, function.__name__, prototype((function.__name__, library)))
     return library
 
 

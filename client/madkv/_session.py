@@ -44,7 +44,7 @@ class Settings:
             raise wrong_type(self.cluster, "a str as cluster")
 
 
-class Session:
+class Session:  # pylint: disable=too-many-instance-attributes
     """A handle of the library. It belongs to one thread at a time."""
 
     def __init__(self, settings: Settings, model: "Session | None" = None) -> None:

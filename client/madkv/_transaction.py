@@ -160,7 +160,7 @@ class Attempt:
         await self._complete(LIBRARY.madkv_tx_begin(self._core.handle))
 
     async def read(self, keys: list[bytes]) -> list[bytes | None]:
-        raw = (RawKey * len(unique := dict.fromkeys(keys)))(*[(key, len(key)) for key in unique])
+        raw = (RawKey * len(unique := dict.fromkeys(keys)))(*[RawKey(key, len(key)) for key in unique])
         return list(map(dict(await self._read(None, LIBRARY.madkv_tx_get_many, raw, len(raw))).get, keys))
 
     async def read_range(self, wanted: Range, timeout: Seconds | None) -> list[Pair]:
@@ -170,7 +170,11 @@ class Attempt:
     def write(self, function: Callable[..., int], key: bytes, *arguments: object) -> None:
         self._require_running()
         self._require_ok(function(self._core.handle, key, len(key), *arguments))
-        (self._deleted.add if function is LIBRARY.madkv_tx_delete else self._deleted.discard)(key)
+        self._deleted.discard(key)
+
+    def delete(self, key: bytes) -> None:
+        self.write(LIBRARY.madkv_tx_delete, key)
+        self._deleted.add(key)
 
     def require(self, lock: Fence) -> None:
         self._require_running()
@@ -227,7 +231,7 @@ class _Writes:
 
     def delete(self, key: bytes | str) -> None:
         """Removes a key when the transaction commits."""
-        self._attempt.write(LIBRARY.madkv_tx_delete, to_key(key))
+        self._attempt.delete(to_key(key))
 
     def incr(self, key: bytes | str, amount: int = 1, ttl: Ttl = KEEP_TTL, *,
              initial_ttl: Seconds | None = None) -> None:
