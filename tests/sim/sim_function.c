@@ -25,6 +25,7 @@ struct sim_function {
     struct query queries[READS_MAX];
     int query_count, read_count;
     bool writes;
+    bool may_meet_damage; /* the network damaged messages when it began */
     unsigned runs;
     uint64_t reader, writer; /* the run's numbers in sim_serial.h; 0: none */
 };
@@ -50,6 +51,7 @@ void sim_function_begin(struct sim *sim, struct sim_client *client, int place)
         config.deadline = time_at(sim, client) + client->timeout;
     self->tx = tx_new(&config);
     self->place = place;
+    self->may_meet_damage = sim->weather.corruption > 0;
     self->writes = sim_chance(sim, 300);
     self->query_count = 1 + (int)sim_below(sim, READS_MAX);
     for (struct query *query = self->queries; query < self->queries + self->query_count; query++) {
@@ -140,7 +142,7 @@ static enum tx_status end_run(struct sim *sim, struct sim_client *client,
 static enum tx_status go_on(struct sim *sim, struct sim_client *client)
 {
     struct sim_function *self = client->function;
-    const bool is_damaged = self->status == TX_FAILED && sim->weather.corruption > 0;
+    const bool is_damaged = self->status == TX_FAILED && self->may_meet_damage;
     if (self->status > TX_CONFLICT && self->status != TX_TIMEOUT && !is_damaged)
         sim_fail(sim, "client %d: %s", client->index, tx_report(self->tx).problem);
     if (self->status != TX_OK || self->stage == COMMITS)
