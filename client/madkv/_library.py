@@ -204,10 +204,10 @@ def _load() -> ctypes.CDLL:
             ("version", ctypes.c_char_p, [])):
         if (function := getattr(library, "madkv_" + name, None)) is None:
             raise OSError(f"madkv found a libmadkv.so.0 without madkv_{name}, expected one as new as the package")
-        function.restype, function.argtypes = result, arguments
         if name.startswith(("tx_", "page_")):  # these never block, so they keep the GIL
-            prototype = ctypes.PYFUNCTYPE(function.restype, *function.argtypes)
-            setattr(library, function.__name__, prototype((function.__name__, library)))
+            function = ctypes.PYFUNCTYPE(None)(("madkv_" + name, library))
+            setattr(library, "madkv_" + name, function)
+        function.restype, function.argtypes = result, arguments
     return library
 
 
