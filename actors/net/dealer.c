@@ -29,7 +29,7 @@ struct dealer *dealer_new(const struct wire_client *identity, const struct wire_
     }
     struct dealer *self = wire_alloc(sizeof *self);
     *self = (struct dealer){.set = set,
-                            .identity = *identity,
+                            .identity = identity == NULL ? (struct wire_client){0} : *identity,
                             .connection = {.stream.descriptor = -1, .keys = keys},
                             .due = WIRE_NEVER};
     return self;

@@ -90,6 +90,8 @@ void door_keys_figures(const struct door_keys *self, struct door_client *const *
         old += clients[i]->zmtp.keys != NULL && zmtp_keys_are_old(&clients[i]->zmtp);
     }
     wire_figure_text(out, "keys.cluster", wire_key_text(&self->own->ways[0].cluster, text));
+    if (self->own->count > 1)
+        wire_figure_text(out, "keys.old_cluster", wire_key_text(&self->own->ways[1].cluster, text));
     wire_figure_number(out, "keys.pairs", self->own->count);
     wire_figure_number(out, "keys.optional", self->own->is_optional);
     key_list_figures(self->key_list, out);

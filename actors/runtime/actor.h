@@ -140,7 +140,7 @@ bool actor_has_parcel(const struct actor *self);
 bool actor_listen_to_peers(struct actor *self, const char *address, char *problem);
 /* Returns that port's host:port, with the port that was chosen. */
 void actor_peers_address(const struct actor *self, char address[DOOR_ADDRESS_BYTES]);
-/* Makes a socket to that actor of a peer, not connected yet. Returns false likewise. */
+/* Makes a socket to that actor of a peer, or to a manager with identity NULL. It is not connected yet. Returns false likewise. */
 bool actor_add_peer(struct actor *self, const struct wire_client *identity, enum wire_role role, wire_replica peer,
                     char *problem);
 

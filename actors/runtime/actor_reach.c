@@ -42,8 +42,9 @@ bool actor_add_peer(struct actor *self, const struct wire_client *identity, enum
     void *handle = kind->are_builtin ? dealer_new(identity, kind->keys, problem)
                                      : socket_new_peer(kind->context, identity, problem);
     if (handle != NULL)
-        actor_add_channel(self, handle, kind->are_builtin ? &dealer_channel : NULL, ACTOR_LINK_PEER,
-                          role, peer);
+        actor_add_channel(self, handle, kind->are_builtin ? &dealer_channel : NULL,
+                          role == WIRE_ROLE_MANAGER ? ACTOR_LINK_MANAGER : ACTOR_LINK_PEER, role,
+                          peer);
     return handle != NULL;
 }
 
@@ -53,12 +54,10 @@ static bool reach_manager(struct actor *self, wire_replica manager)
     char address[WIRE_ADDRESS_TEXT_MAX], problem[SOCKET_PROBLEM_BYTES];
     if (!places_find(WIRE_GROUP_MANAGERS, manager, PLACES_API, address))
         return false;
-    void *socket = socket_new_peer(self->peer_sockets.context, NULL, problem);
-    if (socket == NULL) {
+    if (!actor_add_peer(self, NULL, WIRE_ROLE_MANAGER, manager, problem)) {
         wire_say_gated(&self->gate, clock_now(), "%s", problem);
         return false;
     }
-    actor_add_socket(self, socket, ACTOR_LINK_MANAGER, WIRE_ROLE_MANAGER, manager);
     actor_connect(self, WIRE_ROLE_MANAGER, manager, address);
     return true;
 }

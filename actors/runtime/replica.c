@@ -98,7 +98,8 @@ static void make_actors(struct assembly *self)
             .self = config->self,
             .replica_count = config->replica_count,
             .reach = reach_of(self, (enum replica_actor)i),
-            .peer_sockets = {config->context, config->has_builtin_sockets, self->replica->peer_keys},
+            .peer_sockets = {config->context, config->has_builtin_sockets || self->replica->peer_keys != NULL,
+                             self->replica->peer_keys},
             .link_patience = ACTOR_LINK_PATIENCE,
             .asks_peers = i == REPLICA_PROPOSER,
             .company = config->company,
@@ -189,11 +190,8 @@ static bool make_peers(struct assembly *self)
 static bool make_managers(struct assembly *self)
 {
     for (wire_replica i = 0; i < self->config->manager_count; i++) {
-        void *socket = socket_new_peer(self->config->context, NULL, self->problem);
-        if (socket == NULL)
+        if (!actor_add_peer(self->actors[REPLICA_COURIER], NULL, WIRE_ROLE_MANAGER, i, self->problem))
             return false;
-        actor_add_socket(self->actors[REPLICA_COURIER], socket, ACTOR_LINK_MANAGER,
-                         WIRE_ROLE_MANAGER, i);
     }
     return true;
 }
@@ -218,8 +216,10 @@ struct replica *replica_new(const struct replica_config *config, char *problem)
         .config = config, .replica = self, .actors = self->actors, .problem = problem, .process = random_u64()};
     const struct replica_placement *placement =
         config->placement == NULL ? &replica_thread_per_actor : config->placement;
-    if (config->has_builtin_sockets && wire_keys_default() != NULL)
-        self->peer_keys = wire_keys_copy_newest(wire_keys_default());
+    /* A socket of libzmq has only one key, and during a rotation a peer may have either. */
+    const struct wire_keys *keys = wire_keys_default();
+    if (keys != NULL && (config->has_builtin_sockets || keys->count > 1))
+        self->peer_keys = wire_keys_copy_required(keys);
     make_actors(&assembly);
     self->runtime = runtime_new(config->context);
     runtime_spin(self->runtime, config->spin);

@@ -301,14 +301,16 @@ def test_new_list_of_keys_is_followed_and_a_bad_one_is_not(place):
         require(answer.startswith("ERROR ") and "does not list the key" in answer, answer)
 
 
-def restart_each(cluster, names, flags):
-    """Node by node, each once the one before listens."""
+def restart_each(cluster, names, flags, stays_healthy=False):
+    """Node by node, each once the one before listens, or has caught up."""
     for name in names:
         starts = cluster.log(name).count("listening on")
         end(cluster, name)
         cluster.restart(name, flags)
         wait_until(f"{name} listens", lambda name=name, starts=starts:
                    cluster.check() or cluster.log(name).count("listening on") > starts)
+        if stays_healthy:
+            cluster.wait_healthy()
     cluster.wait_healthy()
 
 
@@ -339,12 +341,12 @@ def test_running_cluster_gets_rotates_and_loses_keys(place):
                 before = shutil.copytree(directory, place.path("before"))
                 keys("rotate", directory).succeeded()
                 until_it_says("m.0 does not speak the new key", lambda: keys(*finish)).refused(EXIT_FAILED)
-                restart_each(cluster, cluster.names, required)
+                restart_each(cluster, cluster.names[::-1], required, stays_healthy=True)
                 load.wait_each(20)   # its clients are connected again, with the key files from before
                 until_it_says("with the old key", lambda: keys(*finish)).refused(EXIT_FAILED)
             wait_until("finished", lambda: keys(*finish).status == EXIT_OK)
             with load_goes_on(place, cluster, "finish"):
-                restart_each(cluster, cluster.names, optional)
+                restart_each(cluster, cluster.names, optional, stays_healthy=True)
             call(cluster, place.path("old.key"), "get", "k").refused(EXIT_FAILED, "another cluster's key")
             shutil.copy(f"{directory}/clients", before)
             run("madkv-server", ["--manager_addrs", "none", "--api_listen", "127.0.0.1:1", "--backer_path", "none",

@@ -275,10 +275,8 @@ static int run_add(struct ring *self, char **arguments)
     warn_of_prefix(self, listed);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
-        return tell(
-            self,
-            "%s, with the right %s; run `madkv-cluster keys`, or copy %s/clients to the nodes",
-            outcome, right_text(listed), self->directory);
+        return tell(self, "%s, with the right %s; now copy %s/clients to the nodes", outcome,
+                    right_text(listed), self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
         return WIRE_EXIT_UNHEALTHY;
     return tell(self, "%s, with the right %s; all nodes that answer admit it", outcome,
@@ -311,7 +309,7 @@ static int run_remove(struct ring *self, char **arguments)
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
         return tell(self,
-                    "removed %s; its key works until you run `madkv-cluster keys`, or copy "
+                    "removed %s; its key works until you copy "
                     "%s/clients to the nodes",
                     name, self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
@@ -477,7 +475,7 @@ static int run_rotate(struct ring *self, char **arguments)
     return tell(self,
                 "%s/cluster.key has a new pair beside the old one. Copy it to the nodes and "
                 "restart them one by "
-                "one, managers first; restart the clients with their new key files; then repeat "
+                "one; restart the clients with their new key files; then repeat "
                 "this with --finish",
                 self->directory);
 }

@@ -313,9 +313,13 @@ def command_stop(call: Call) -> int:
 
 
 def restart_together(driver: Driver, view: View, names: list[str]) -> View:
-    """Returns once they answer and, unless replicas of a group have different keys for the moment, have caught up."""
+    """Returns once they answer and, unless replicas of a group cannot hear each other for the moment, have caught up.
+    That happens if only some have keys, and in a rotation up to version 0.4.0."""
     def is_back(now: View) -> bool:
-        spoken = {(group_of(name), figures.get("keys.cluster")) for name, figures in driver.survey.figures().items()}
+        nodes = driver.survey.figures()
+        is_old = any(figures.get("keys.pairs") == 2 and "keys.old_cluster" not in figures for figures in nodes.values())
+        spoken = {(group_of(name), figures.get("keys.cluster") if is_old else "keys.cluster" in figures)
+                  for name, figures in nodes.items()}
         is_mixed = len(spoken) != len(dict(spoken)) or not set(view.answering) <= set(now.answering)
         return is_mixed or set(names) & view.ready <= now.ready
     lines = driver.site.carry_out(Step(Kind.RESTART, places_of(view, names)), driver.setup(view))
@@ -328,9 +332,9 @@ def restart_together(driver: Driver, view: View, names: list[str]) -> View:
 
 
 def restart_all(site: SshSite, driver: Driver, view: View, mode: str) -> None:
-    """A partition whose key changes elects a leader when its majority changes sides. So all do that in the same turn,
-    and a client waits once. Replicas of a chain speak only their own newest key to the managers, so the managers get
-    keys first and lose them last."""
+    """A partition that gets or loses keys elects a leader when its majority changes sides. So all do that in the same
+    turn, and a client waits once. A chain's replica with keys needs managers with keys, so those get keys first and
+    lose them last."""
     for _ in range(LOOKS):
         view = view if set(view.places) <= view.ready else driver.survey.take()
     if down := [name for name in view.places if name not in view.answering

@@ -14,7 +14,7 @@ from state_file import State
 
 LAG_SLOTS_MAX = 1000   # where the leader is too old to prove health, a replica that is further behind has not caught up
 # Problems of the monitor that make a voter one that its group cannot count on.
-UNFIT = {"catches_up", "state_lost", "left_over", "unheard"}
+UNFIT = {"catches_up", "state_lost", "left_over", "unheard", "other_key"}
 PEER_PORT_BELOW = 70   # of the default ports; a guess for a node that has no peers and does not answer
 
 Json = dict[str, Any]

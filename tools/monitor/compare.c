@@ -100,6 +100,25 @@ const struct picture_replica *compare_common_list(const struct picture *picture)
     return common;
 }
 
+/* --- the cluster's keys --- */
+
+/* Returns false if it has none, or does not name them all, as version 0.4.0 in a rotation. */
+static bool find_keys(const struct picture_replica *node, struct span keys[2])
+{
+    const bool has_two = picture_figure(node, "keys.pairs").value > 1;
+    return node->state == PICTURE_UP && picture_text(node, "keys.cluster", &keys[0]) &&
+           picture_text(node, has_two ? "keys.old_cluster" : "keys.cluster", &keys[1]);
+}
+
+bool compare_share_no_key(const struct picture_replica *one, const struct picture_replica *other)
+{
+    struct span own[2], others[2];
+    bool differ = find_keys(one, own) && find_keys(other, others);
+    for (int i = 0; differ && i < 4; i++)
+        differ = !span_equal(own[i / 2], others[i % 2]);
+    return differ;
+}
+
 /* --- hash slots --- */
 
 /* Whether the picture has all partitions, by the managers' leader. */

@@ -29,4 +29,7 @@ bool compare_has_other_list(const struct picture_replica *replica,
  * leader does not tell. */
 int64_t compare_slots(const struct picture *picture);
 
+/* Returns true if both nodes have keys of the cluster, and none of them in common. */
+bool compare_share_no_key(const struct picture_replica *one, const struct picture_replica *other);
+
 #endif

@@ -423,6 +423,26 @@ static bool replica_is_slow(const struct subject *of, char text[PICTURE_REASON_B
                words_safe(words, sizeof words, part));
 }
 
+/* Names a node only if at least half of its group and the managers have other keys. */
+static bool replica_has_other_key(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    const struct picture_group *groups[] = {picture_group(of->picture, WIRE_GROUP_MANAGERS),
+                                            of->group};
+    char other[WIRE_NODE_TEXT_MAX] = "";
+    int lead = 0;
+    for (size_t i = groups[0] == NULL || groups[0] == of->group; i < 2; i++) {
+        for (wire_replica id = 0; id < groups[i]->replica_count; id++) {
+            const struct picture_replica *peer = &groups[i]->replicas[id];
+            const bool differs = compare_share_no_key(of->replica, peer);
+            lead += differs ? -1 : peer->state == PICTURE_UP;
+            if (differs)
+                wire_node_text(peer->group, id, other);
+        }
+    }
+    return other[0] != '\0' && lead <= 0 &&
+           say(text, "%s has another cluster.key than %s: they share no key", of->name, other);
+}
+
 /* Though both are up. */
 static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
@@ -431,6 +451,7 @@ static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_RE
          peer++) {
         snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);
         if (of->group->replicas[peer].state == PICTURE_UP &&
+            !compare_share_no_key(of->replica, &of->group->replicas[peer]) &&
             picture_figure(of->replica, figure).value >= PICTURE_SILENCE_MS)
             return say(text, "%s hears nothing from %s: see its log", of->name,
                        wire_node_text(of->replica->group, peer, other));

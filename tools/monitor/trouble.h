@@ -34,6 +34,8 @@
       "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
       "delete pairs, add a partition, or free space on these disks; it continues")                 \
+    X(OTHER_KEY, "other_key", true, replica_has_other_key,                                         \
+      "give all nodes the same cluster.key, and restart those that had another one")               \
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \

@@ -36,11 +36,10 @@ struct wire_keys *wire_keys_new(void)
     return keys;
 }
 
-struct wire_keys *wire_keys_copy_newest(const struct wire_keys *keys)
+struct wire_keys *wire_keys_copy_required(const struct wire_keys *keys)
 {
     struct wire_keys *copy = wire_keys_new();
     *copy = *keys;
-    copy->count = 1;
     copy->is_optional = false;
     return copy;
 }

@@ -59,8 +59,8 @@ struct wire_keys {
 
 /* Empty keys in memory that core dumps leave out. Ends the process if libsodium cannot start. */
 struct wire_keys *wire_keys_new(void);
-/* Returns new keys with only the newest pair, which are not optional: peers speak with no others. */
-struct wire_keys *wire_keys_copy_newest(const struct wire_keys *keys);
+/* Returns a copy that is not optional: peers never speak without keys. */
+struct wire_keys *wire_keys_copy_required(const struct wire_keys *keys);
 /* Wipes and frees the keys; *keys becomes NULL. NULL is ignored. */
 void wire_keys_free(struct wire_keys **keys);
 

@@ -25,7 +25,7 @@ bool wire_connection_open(struct wire_connection *self, int epoll, void *owner,
 }
 
 /* The way for the next attempt; 0: there is no other. libzmq closes without a word on a HELLO that
- * it cannot open, so a silent end amid the handshake counts like "other cluster". */
+ * it cannot open, even before its own greeting. So a silent end after our HELLO went out counts like "other cluster". */
 static size_t next_way(const struct wire_connection *self)
 {
     const struct wire_keys *keys = wire_connection_keys(self);
@@ -34,7 +34,10 @@ static size_t next_way(const struct wire_connection *self)
         return 0;
     if (refusal == ZMTP_PEER_IS_PLAIN)
         return keys->is_optional ? keys->count : 0;
-    return self->zmtp.stage == ZMTP_READY && self->way + 1 < keys->count ? self->way + 1 : 0;
+    const bool has_tried =
+        self->zmtp.stage == ZMTP_READY ||
+        (self->zmtp.stage == ZMTP_GREETING && wire_stream_unsent(&self->stream) == 0);
+    return has_tried && self->way + 1 < keys->count ? self->way + 1 : 0;
 }
 
 void wire_connection_close(struct wire_connection *self)

@@ -199,7 +199,7 @@ TEST(test_dealer_refuses_messages_while_its_peer_reads_none)
 
 TEST_LOOP(test_door_for_peers_takes_only_the_clusters_key, 0, 4)
 {
-    struct wire_keys *client = wire_keys_copy_newest(keys[0]);
+    struct wire_keys *client = wire_keys_copy_required(keys[0]);
     wire_key_pair_make(&client->ways[0].own);
     const struct wire_keys *at_door[] = {keys[0], keys[0], keys[0], NULL};
     const struct wire_keys *at_dealer[] = {client, keys[1], NULL, keys[0]};

@@ -300,6 +300,20 @@ TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
                          i == 0 ? ZMQ_EVENT_HANDSHAKE_SUCCEEDED : ZMQ_EVENT_DISCONNECTED);
 }
 
+/* The first node that restarts in a rotation meets such peers. */
+TEST(test_node_with_two_keys_reaches_a_peers_port_that_has_the_old_one)
+{
+    struct wire_connection connection = {.keys = cluster};
+    fresh->is_node = true;
+    fresh->ways[0] = cluster->ways[1];
+    wire_keys_set_default(fresh);
+    warden = warden_start(context, fresh, key_list);
+    socket_bound_address(kept(socket_bind_peers(context, "--p2p_listen", "127.0.0.1:0", problem)),
+                         address);
+    for (int i = 0; i < 20; i++) /* libzmq hangs up before its greeting, or after it */
+        ck_assert(!attempt(&connection) && attempt(&connection));
+}
+
 /* The door stands in for a peer with keys; libzmq alone would never connect to it again. */
 TEST(test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks)
 {

@@ -174,6 +174,12 @@ static void cut_link(void)
     say(S02, "peer_1.silent_ms", PICTURE_SILENCE_MS);
 }
 
+static void mix_keys(void)
+{
+    for (int node = 0; node <= S02; node++)
+        wire_figure_text(&canned.answers[node].figures, "keys.cluster", node == S02 ? "B" : "A");
+}
+
 static void keep_key(void)
 {
     say(S12, "deals.oldest_ms", WIRE_DEAL_STUCK_MS);
@@ -324,6 +330,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_DAMAGED] = damage,
     [TROUBLE_AHEAD] = be_ahead_of_chain,
     [TROUBLE_CATCHES_UP] = leave_chain,
+    [TROUBLE_OTHER_KEY] = mix_keys,
     [TROUBLE_UNHEARD] = cut_link,
     [TROUBLE_KEYS_WAIT] = keep_key,
     [TROUBLE_SLOTS_ASTRAY] = lose_slots,
