@@ -161,6 +161,11 @@ test-apply *args:
     @tools/build rel
     @exec tests/cluster/run --long "$@"
 
+# follow the Compose steps of tools/docs/containers.md under this machine's Docker, each so many times; skipped without a Docker
+[group('4 test for longer'), no-exit-message]
+test-compose times="2":
+    @exec tests/cluster/containers/under-docker "$@"
+
 # put one fault at a time into the protocol's code: a test must notice each
 [group('4 test for longer'), no-exit-message]
 mutants *args:

@@ -1,13 +1,15 @@
 # Three managers, one partition of three replicas, and madkv-redis, on one machine. ../docs/containers.md has the steps.
+# The file .env beside this one names the image, the user and the project.
 
 x-program: &program
   image: ${MADKV_IMAGE:-madkv:1}
   # Compose mounts a secret with the owner and mode that it has on the host.
-  user: ${MADKV_USER:?set it to the id of the user who owns ./keys}
+  user: ${MADKV_USER:?set it in .env to the id of the user who owns ./keys}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   mem_limit: 1g
+  logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
   environment:
     MADKV_MANAGER_ADDRS: m-0:3666,m-1:3666,m-2:3666
     MADKV_KEY_FILE: /run/secrets/client.key
@@ -66,6 +68,12 @@ services:
     restart: unless-stopped
     command: [madkv-redis, "--listen=0.0.0.0:6379", --password_file=/run/secrets/redis.password]
     secrets: [{source: redis.key, target: client.key}, redis.password]
+    shm_size: 384m # for the files of --engine: 3/8 of mem_limit
+    healthcheck:
+      test: [CMD, sh, -c, "REDISCLI_AUTH=$$(cat /run/secrets/redis.password) exec redis-cli -e EXISTS probe"]
+      interval: 5s
+      timeout: 5s
+      start_period: 10m
     ports: ["127.0.0.1:6379:6379"]
 
   # Runs one command with the admin key: docker compose run --rm tools madkv-admin status

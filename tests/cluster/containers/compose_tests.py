@@ -1,70 +1,135 @@
 """The page's steps for Compose, on the file as Compose itself reads it."""
 
+import contextlib
+import glob
 import os
 import re
-import shlex
 
-from containers.kubernetes_tests import timed_writes
-from containers.runtime import FILES, HASTE, Container, Runtime, Spec, call, commands_below
+from containers.kubernetes_tests import rotate, timed_writes
+from containers.page_blocks import FILES, blocks_below
+from containers.runtime import USER, Container, Refused, Runtime, Spec, call
+from harness import TOOL_TIMEOUT_S
 from madkv_redis.resp import Speaker
-from lab.checks import hold, require, wait_until
+from lab.checks import at_once, require, wait_until
 from lab.processes import read
 from lab.resident import resident
 
-USER = "4321"
+MANAGERS = "m-0:3666,m-1:3666,m-2:3666"
 
 
 class Compose(Runtime):
     """A secret is a read-only mount of the host's file, and a new volume has the mode of its folder in the image."""
 
     def __init__(self, place):
+        self.running, self.started_as, self._file, self._sources = {}, {}, {}, None
         super().__init__(place)
-        import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
-        self.shell(f"chown -R {USER} keys")
-        self.file = yaml.safe_load(call("docker-compose", "--profile=tools", "config", cwd=self.folder,
-                                        env={"MADKV_USER": USER}))
 
-    def start(self, name, command=None, more=()):
-        service, mounts = self.file["services"][name], ["--dir", "/run/secrets", *more]
+    def _read_files(self):
+        import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
+        if (sources := read(f"{self.folder}/.env") + read(f"{self.folder}/compose.yaml")) != self._sources:
+            text = call("docker-compose", "--profile=tools", "config", cwd=self.folder)
+            self._file, self._sources = yaml.safe_load(text.replace("$$", "$")), sources
+        call("chown", USER, *(path for name in ("keys", "keys/*", "disk/*")
+                              for path in glob.glob(f"{self.folder}/{name}")))
+
+    def _start(self, name, command=None, more=()):
+        service, mounts = self._file["services"][name], ["--dir", "/run/secrets"]
+        if service["image"] == "madkv:wrong":
+            raise Refused("the image has no such program")
         mode, *folders = re.search(r"install -d -m (.*)", read(f"{FILES}/Containerfile"))[1].split()
         for secret in service["secrets"]:
-            mounts += ["--ro-bind", self.file["secrets"][secret["source"]]["file"],
+            mounts += ["--ro-bind", self._file["secrets"][secret["source"]]["file"],
                        os.path.join("/run/secrets", secret.get("target", secret["source"]))]
-        for volume in service.get("volumes", ()):
+        for volume in (*service.get("volumes", ()), *more):
             source, target = volume.split(":")[:2] if isinstance(volume, str) else (volume["source"], volume["target"])
-            mounts += ["--bind", self.volume(source, int(mode, 8) if target in folders else 0o755), target]
+            if not os.path.isabs(source):
+                source = self.volume(source, int(mode, 8) if target in folders else 0o755)
+            mounts += ["--bind", source, target]
         return Container(self, Spec(service.get("hostname", "3f2a"), command or service["command"],
-                                    service["environment"], mounts, service["user"], dns_name=f"{name}.test"))
+                                    service["environment"], mounts, service["user"],
+                                    dns_name="" if command else f"{name}.test"))
 
-    def wait_healthy(self, name, container):
-        if check := self.file["services"][name].get("healthcheck"):
-            wait_until(f"healthy ({name})", lambda: container.execute(*check["test"][1:]).status == 0)
-        else:
-            container.wait_logged("serving Redis clients")
+    def _stop(self, name):
+        if name in self.running:
+            require(self.running.pop(name).stop() == 0, f"{name} ended badly")
+
+    def _up(self, name, flags):
+        service = self._file["services"][name]
+        if "--force-recreate" in flags or self.started_as.get(name) != service:
+            self._stop(name)
+        if name not in self.running:
+            self.running[name], self.started_as[name] = self._start(name), service
+
+    def wait_healthy(self, name):
+        check = self.started_as[name]["healthcheck"]["test"][1:]
+        wait_until(f"healthy ({name})", lambda: self.running[name].execute(*check).status == 0)
+
+    def _run(self, words):
+        more, (name, *command) = ([words[1]], words[2:]) if words[0] == "-v" else ([], words)
+        container = self._start(name, command, more)
+        container.process.wait(TOOL_TIMEOUT_S)
+        return container.stop(), container.log().encode(), b""
+
+    def docker(self, words, _given):
+        if words[0] != "compose":
+            return super().docker(words, _given)
+        self._read_files()
+        services = [name for name, service in self._file["services"].items() if "profiles" not in service]
+        names = [word for word in words[2:] if not word.startswith("-")] or services
+        match words[1:]:
+            case ["config", "--services"]:
+                return 0, "\n".join(services).encode(), b""
+            case ["exec", "-T", name, *command]:
+                return self.running[name].answer(command) if name in self.running else (1, b"", b"not running")
+            case ["run", "--rm", *rest]:
+                return self._run(rest)
+            case ["rm", "--stop", "--force", *_]:
+                at_once(self._stop, names)
+            case ["up", "-d", *flags]:
+                for name in names:
+                    self._up(name, flags)
+                for name in names if "--wait" in flags else ():
+                    self.wait_healthy(name)
+            case _:
+                require(False, f"the test does not know docker {words}")
+        return None
+
+
+@contextlib.contextmanager
+def started(place):
+    """Its first image is wrong."""
+    with Compose(place) as compose:
+        compose.shell(blocks_below("Compose")[0].replace("madkv:1", "madkv:wrong"), fails=True)
+        compose.shell("sed -i s/madkv:wrong/madkv:1/ .env")
+        compose.follow("Compose")
+        at_once(compose.wait_healthy, compose.running)
+        os.environ["MADKV_KEY_FILE"] = f"{compose.folder}/keys/shop.key"
+        yield compose
+        compose.wait_healthy("redis")
+        with Speaker(6379, compose.running["redis"].address) as speaker:
+            speaker.call("AUTH", read(f"{compose.folder}/keys/redis.password").strip())
+            require(speaker.call("GET", "fruit") == b"apple", "the first write is lost")
 
 
 def test_compose_file_starts_a_cluster_that_is_replaced_container_by_container(place):
-    first, admission, upgrade = commands_below("Compose")
-    with Compose(place) as compose:
-        services = compose.file["services"]
-        running = {name: compose.start(name) for name in services if "profiles" not in services[name]}
-        for line in first[2:]:
-            name, *command = shlex.split(line.removeprefix("docker compose run --rm"))
-            compose.start(name, command).finish()
-        managers = services["tools"]["environment"]["MADKV_MANAGER_ADDRS"]
-        names = re.search(r" in (.*?);", upgrade[1])[1].split()
-        require(sorted(names) == sorted(running), f"the page upgrades {names}")
-        for name in names:
-            compose.wait_healthy(name, running[name])
-        compose.start("tools", admission[0].partition(" tools ")[2].split(),
-                      ["--bind", f"{compose.folder}/keys", "/keys"]).finish()
-        os.environ["MADKV_KEY_FILE"] = f"{compose.folder}/keys/shop.key"
-        with resident(managers, place.directory), timed_writes(managers):
-            for name in names:
-                require(running[name].stop() == 0, f"{name} ended badly")
-                running[name] = compose.start(name)
-                compose.wait_healthy(name, running[name])
-                hold(int(re.search(r"sleep (\d+)", upgrade[1])[1]) / HASTE)
-        with Speaker(6379, running["redis"].address) as speaker:
-            speaker.call("AUTH", read(f"{compose.folder}/keys/redis.password").strip())
-            require(speaker.call("GET", "fruit") == b"apple", "the first write is lost")
+    """The first try stops at a wrong image. The first steps, in a later shell, do not undo the upgrade."""
+    (upgrade,) = blocks_below("Upgrading the containers")
+    with started(place) as compose, resident(MANAGERS, place.directory), timed_writes(MANAGERS):
+        compose.shell(upgrade.replace("madkv:2", "madkv:wrong").replace("./restart", "./restart m-1"), fails=True)
+        compose.shell(upgrade)
+        compose.shell(blocks_below("Compose")[0])
+        require({service["image"] for service in compose.started_as.values()} == {"madkv:2"}, "an old image runs")
+
+
+def test_containers_get_a_new_key_a_larger_disk_and_a_backup_from_before(place):
+    backup, restore = blocks_below("Backing up and restoring the containers")
+    with started(place) as compose:
+        backups = re.findall(r"^\d\S*Z$", compose.twice(backup), re.M)
+        require(len(backups) == 2, f"two runs have made {backups}")
+        rotate(compose, "Rotating the containers' key", MANAGERS)
+        with timed_writes(MANAGERS):
+            compose.follow("Moving to a larger disk")
+            require(all(os.listdir(f"{compose.folder}/disk/s0-{number}") for number in range(3)), "the disk is unused")
+            compose.shell(restore, fails=True)
+        compose.shell("docker compose run --rm tools madkv-client put fruit rotten")
+        compose.twice(f"BACKUP={backups[0]}\n{restore}")

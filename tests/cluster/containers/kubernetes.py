@@ -5,6 +5,8 @@ The assumed behaviours, by their pages in Kubernetes' documentation:
 
     StatefulSets            Pods are NAME-0 and so on, with claims TEMPLATE-POD that outlive them. `Parallel` starts all
                             at once. An update replaces them from the highest down, each after the last is ready.
+                            Claim templates cannot change, and a new StatefulSet adopts orphaned pods.
+    Jobs                    A finished job keeps its name.
     DNS for Services        A pod is HOST.SERVICE.NAMESPACE.svc.cluster.local; an unready one only with
     and Pods                publishNotReadyAddresses. Pods search three domains, with ndots:5.
     Volumes; Secrets        A Secret is a read-only tmpfs, whose files follow a change of the Secret.
@@ -13,15 +15,15 @@ The assumed behaviours, by their pages in Kubernetes' documentation:
     Pod lifecycle           preStop runs first, and then process 1 gets SIGTERM.
 """
 
+import json
 import os
 import re
-import shlex
 import shutil
 import signal
 import socket
 import time
 
-from containers.runtime import HASTE, Container, Runtime, Spec, call, commands_below, get
+from containers.runtime import HASTE, Container, Refused, Runtime, Spec, call, get
 from lab.checks import at_once, require, wait_until
 from lab.processes import read, write
 
@@ -48,13 +50,15 @@ class Pod(Container):
         volumes = {volume["name"]: self._mount(volume) for volume in self.template["spec"]["volumes"]}
         for claim in owner.get("volumeClaimTemplates", ()):
             called = f"{claim['metadata']['name']}-{name}"
-            cluster.objects["persistentvolumeclaim", called] = claim
+            cluster.objects.setdefault(("persistentvolumeclaim", called), claim)
             volumes[claim["metadata"]["name"]] = self._mount({"persistentVolumeClaim": {"claimName": called}})
         mounts = [word for at in self.container["volumeMounts"] for word in (*volumes[at["name"]], at["mountPath"])]
         env = self._environment()
+        command = [expand(word, env) for word in self.container["command"] + self.container.get("args", [])]
+        if self.container["image"].endswith(":wrong"):
+            command = ["sleep", "infinity"]
         self.write_secrets()
-        super().__init__(cluster, Spec(self.template["spec"].get("hostname", name),
-                                       [expand(word, env) for word in self.container["command"]], env, mounts,
+        super().__init__(cluster, Spec(self.template["spec"].get("hostname", name), command, env, mounts,
                                        group=self._group, dns_name=self._dns_name(name, owner.get("serviceName"))))
         self._started = time.monotonic()
 
@@ -100,6 +104,8 @@ class Pod(Container):
         """The status and the text of a probe. A pod passes one that it does not have."""
         self.require_runs()
         probe = self.container.get(f"{kind}Probe", {})
+        if "exec" in probe:
+            return 200 if self.execute(*probe["exec"]["command"]).status == 0 else 0, ""
         if "tcpSocket" in probe:
             with socket.socket() as link:
                 return 0 if link.connect_ex((self.address, probe["tcpSocket"]["port"])) else 200, ""
@@ -111,7 +117,8 @@ class Pod(Container):
         def is_ready():
             status, text = self.ask("liveness")
             require(status in (0, 200), f"{self.spec.hostname} is not live: {text}")
-            return time.monotonic() >= self._started + delay_s and self.ask("readiness")[0] == 200
+            is_due = time.monotonic() >= self._started + delay_s
+            return is_due and self.ask("startup")[0] == self.ask("readiness")[0] == 200
         wait_until(f"ready ({self.spec.hostname})", is_ready, 90 + delay_s)
 
     def delete(self):
@@ -128,6 +135,7 @@ class Kubernetes(Runtime):
     def __init__(self, place):
         super().__init__(place, f"{DOMAIN} svc.cluster.local cluster.local", DNS_CACHE_S / HASTE)
         self.objects, self.secrets, self.pods = {}, {}, {}
+        self.is_bootstrapped = False
 
     @property
     def managers(self):
@@ -150,20 +158,27 @@ class Kubernetes(Runtime):
                 self.pods[pod] = Pod(self, pod, owner)
                 if kind == "statefulset" and owner.get("podManagementPolicy") != "Parallel":
                     self.pods[pod].wait_ready()
+        is_rolling = any(self.pods[pod].template != owner["template"] for pod in self._pods_of(name))
         for pod in reversed(self._pods_of(name)):
             if self.pods[pod].template != owner["template"]:
                 self.pods[pod].delete()
                 self.pods[pod] = Pod(self, pod, owner)
+            if not self.is_bootstrapped and kind == "statefulset":
+                break   # that pod cannot get ready
+            if self.is_bootstrapped and is_rolling:
                 self.pods[pod].wait_ready()
 
     def reconcile(self):
         at_once(self._reconcile, [key for key in self.objects if key[0] in ("statefulset", "deployment")])
 
-    def _apply(self, folder, selector):
+    def _apply(self, folder):
         import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
         for item in yaml.safe_load_all(call("kubectl", "kustomize", folder, cwd=self.folder)):
-            if selects(selector, item):
-                self.objects[item["kind"].lower(), item["metadata"]["name"]] = item
+            key = item["kind"].lower(), item["metadata"]["name"]
+            old, new = (one.get("spec", {}).get("volumeClaimTemplates") for one in (self.objects.get(key, item), item))
+            if old != new:
+                raise Refused(f"{key}: updates to that field are forbidden")
+            self.objects[key] = item
 
     def _put_secret(self, name, source):
         key, _, path = source.rpartition("=")
@@ -172,49 +187,79 @@ class Kubernetes(Runtime):
         for pod in self.pods.values():
             pod.write_secrets()
 
-    def _delete(self, target, selector):
+    def _find(self, target, flags):
+        """Returns the kinds and names of the objects that a command means."""
         kind, _, only = target.replace("pvc", "persistentvolumeclaim").partition("/")
-        if kind == "pod":
-            self.pods.pop(only).delete()
-        for name in [name for (its_kind, name), item in self.objects.items()
-                     if its_kind == kind and only in ("", name) and selects(selector, item)]:
-            del self.objects[kind, name]
-            at_once(Pod.delete, [self.pods.pop(pod) for pod in self._pods_of(name)])
-            if kind == "persistentvolumeclaim":   # a pod that has it mounted keeps it
-                shutil.move(self.volume(name, 0), self.place.path(f"deleted.{next(self.numbers)}"))
-
-    def run(self, line):
-        """Returns what a command in a pod has printed."""
-        if not line.startswith("kubectl "):
-            return self.shell(line)
-        own, _, command = line.partition(" -- ")
-        flags = dict(re.findall(r" --([\w-]+)=(\S+)", own))
         selector = dict([flags["selector"].split("=")]) if "selector" in flags else {}
-        match [word for word in shlex.split(own)[1:] if not word.startswith("--")]:
-            case ["exec", target]:
-                pod = self.pods.get(target) or self.pods[target.removeprefix("deployment/") + "-0"]
-                return pod.execute(*shlex.split(command)).succeeded()
-            case ["apply", "-k", folder]:
-                self._apply(folder, selector)
-            case ["create", "secret", "generic", name, *_]:
-                self._put_secret(name, flags["from-file"])
-            case ["create", "job", name]:
-                Pod(self, name, self.objects[tuple(flags["from"].split("/"))]["spec"]["jobTemplate"]["spec"]).finish()
-            case ["delete", target]:
-                self._delete(target, selector)
-            case ["scale", target]:
-                self.objects[tuple(target.split("/"))]["spec"]["replicas"] = int(flags["replicas"])
-            case ["rollout", "status", target]:
-                at_once(lambda pod: self.pods[pod].wait_ready(), self._pods_of(target.split("/")[1]))
-            case ["wait", "pod"]:
-                at_once(Pod.wait_ready, [pod for pod in self.pods.values() if selects(selector, pod.template)])
-            case words:
-                require(words[0] == "wait", f"the test does not know: {line}")
-        self.reconcile()
-        return ""
+        known = {**self.objects, **{("pod", name): pod.template for name, pod in self.pods.items()}}
+        found = [key for key, item in known.items()
+                 if key[0] == kind and only in ("", key[1]) and selects(selector, item)]
+        if only and not found and "ignore-not-found" not in flags:
+            raise Refused(f"{target} not found")
+        return found
 
-    def follow(self, heading):
-        """Runs the commands of a section of the page."""
-        for block in commands_below(heading):
-            for line in block:
-                self.run(line)
+    def _create(self, words, flags):
+        kind, name = words[0], words[-1]
+        if "dry-run" in flags:
+            return 0, json.dumps([name, flags["from-file"]]).encode(), b""
+        if (kind, name) in self.objects:
+            raise Refused(f"{kind}/{name} already exists")
+        self.objects[kind, name] = {"metadata": {}}
+        if kind == "secret":
+            return self._put_secret(name, flags["from-file"])
+        job = self.objects[tuple(flags["from"].split("/"))]["spec"]["jobTemplate"]["spec"]
+        job["template"].setdefault("metadata", {})
+        self.pods[f"{name}-0"] = Pod(self, name, job)
+        return None
+
+    def _delete(self, key, flags):
+        kind, name = key
+        if kind == "pod":
+            self.pods.pop(name).delete()
+            return
+        del self.objects[key]
+        if flags.get("cascade") != "orphan":
+            at_once(Pod.delete, [self.pods.pop(pod) for pod in self._pods_of(name)])
+        if kind == "persistentvolumeclaim":   # a pod that has it mounted keeps it
+            shutil.move(self.volume(name, 0), self.place.path(f"deleted.{next(self.numbers)}"))
+
+    def _change(self, words, flags):
+        match words:
+            case ["apply", "-k", folder]:
+                self._apply(folder)
+            case ["delete", target]:
+                at_once(lambda key: self._delete(key, flags), self._find(target, flags))
+            case ["patch", target]:
+                (key,) = self._find(target, flags)
+                self.objects[key] = {**self.objects[key], **json.loads(flags["patch"])}
+            case ["rollout", "restart", *targets]:
+                for spec in (self.objects[self._find(target, flags)[0]]["spec"] for target in targets):
+                    spec["template"] = {**spec["template"], "restarted": next(self.numbers)}
+            case ["rollout", "status", target]:
+                at_once(lambda pod: self.pods[pod].wait_ready(), self._pods_of(self._find(target, flags)[0][1]))
+            case ["wait", target] if flags["for"] == "condition=complete":
+                self.pods.pop(self._find(target, flags)[0][1] + "-0").finish()
+            case ["wait", target]:
+                at_once(Pod.wait_ready if flags["for"] == "condition=ready" else Pod.require_runs,
+                        [self.pods[name] for _, name in self._find(target, flags)])
+            case _:
+                require(False, f"the test does not know kubectl {words}")
+        self.reconcile()
+
+    def kubectl(self, words, given):
+        """See Runtime.docker."""
+        own = words[:words.index("--")] if "--" in words else words
+        flags = dict(word[2:].partition("=")[::2] for word in own if word.startswith("--"))
+        match [word for word in own if not word.startswith("--")]:
+            case ["exec", target]:
+                pod = self.pods.get(target) or self.pods[self._find(target, flags)[0][1] + "-0"]
+                self.is_bootstrapped |= "bootstrap" in words
+                return pod.answer(words[len(own) + 1:], given)
+            case ["get", target]:
+                return 0, "".join(f"{kind}/{name}\n" for kind, name in self._find(target, flags)).encode(), b""
+            case ["create", *rest]:
+                return self._create(rest, flags)
+            case ["apply" | "replace"]:
+                return self._put_secret(*json.loads(given))
+            case rest:
+                return self._change(rest, flags)

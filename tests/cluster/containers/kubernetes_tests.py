@@ -9,7 +9,7 @@ import time
 import pytest
 
 from containers.kubernetes import Kubernetes, Pod
-from containers.runtime import commands_below
+from containers.page_blocks import blocks_below
 from harness import say
 from madkv_redis.resp import Speaker
 from lab import cluster as local
@@ -22,18 +22,23 @@ IN_POD = "kubectl exec madkv-m-0 -- "
 
 
 @contextlib.contextmanager
-def started(place, protocol=local.MULTIPAXOS):
+def started(place, protocol=local.MULTIPAXOS, has_wrong_image=False):
     """Gives a cluster after its first start. The test's own programs have a key."""
     with Kubernetes(place) as cluster:
-        cluster.shell(f"sed -i 's/: multipaxos/: {protocol}/' kubernetes/cluster.yaml")
-        *steps, status = commands_below("The first start")[0]
-        for line in steps:
-            cluster.run(line)
+        cluster.shell(f"sed -i 's/=multipaxos/={protocol}/' kubernetes/settings.env")
+        first, correction = blocks_below("The first start")
+        *steps, status = first.splitlines()
+        if has_wrong_image:
+            set_tag = """sed -i 's/newTag: "[^"]*"/newTag: "{}"/' kubernetes/kustomization.yaml\n""".format
+            cluster.shell(set_tag("wrong") + "\n".join(steps[:2]))
+            cluster.twice(set_tag("1") + correction)
+            require(cluster.pods["madkv-redis-0"].ask("startup")[0] != 200, "madkv-redis is ready without a cluster")
+        cluster.twice("\n".join(steps))
         wait_healthy(cluster, status)
         os.environ["MADKV_KEY_FILE"] = f"{cluster.folder}/keys/redis.key"
         yield cluster
         wait_healthy(cluster, status)
-        require(cluster.run(IN_POD + "madkv-client get fruit") == "apple\n", "the first write is lost")
+        require(cluster.shell(IN_POD + "madkv-client get fruit") == "apple\n", "the first write is lost")
 
 
 def wait_healthy(cluster, status):
@@ -46,9 +51,11 @@ def timed_writes(managers):
     """No write may fail or count twice. Prints the longest one."""
     times = []
     with python_module().Client(managers, notice=None) as client:
+        before = client.incr("timed")
+
         def add():
             began = time.monotonic()
-            require(client.incr("timed") == len(times) + 1, "a write did not count once")
+            require(client.incr("timed") == before + len(times) + 1, "a write did not count once")
             times.append(time.monotonic() - began)
         with at_work(add, 0.01):
             yield
@@ -80,6 +87,38 @@ def test_rolling_update_of_pods_fails_no_call_with_other_protocols(place, protoc
     upgrade(place, protocol)
 
 
+def rotate(runtime, heading, managers):
+    """The second step has to wait for a program that has only the old key."""
+    begin, finish = blocks_below(heading)
+    old_key = shutil.copy(os.environ["MADKV_KEY_FILE"], runtime.place.path("old.key"))
+    with resident(managers, runtime.place.directory), timed_writes(managers):
+        runtime.twice(begin)
+        require("with the old key" in runtime.shell(finish, fails=True), "it failed for another reason")
+    with timed_writes(managers):
+        runtime.twice(finish)
+    done = execute([local.program_path("madkv-client"), "--manager_addrs", managers, "--key_file", old_key, "get", "k"])
+    require("another cluster's key" in done.stderr, f"the old key got {done}")
+
+
+@pytest.mark.parametrize("protocol", local.PROTOCOLS)
+def test_rotation_of_the_pods_key_fails_no_call(place, protocol):
+    with started(place, protocol) as cluster:
+        rotate(cluster, "Rotation", cluster.managers)
+        require_redis_serves(cluster)
+
+
+def test_pods_get_the_right_image_a_larger_disk_new_settings_and_an_engine(place):
+    with started(place, has_wrong_image=True) as cluster, timed_writes(cluster.managers):
+        cluster.shell("sed -i s/10Gi/15Gi/ kubernetes/s0.yaml; kubectl apply -k kubernetes", fails=True)
+        cluster.follow("A larger disk")
+        require(all("20Gi" in str(item) for (kind, name), item in cluster.objects.items()
+                    if "madkv-s0" in name and kind != "poddisruptionbudget"), "a claim has its old size")
+        cluster.shell("echo NEW=1 >> kubernetes/settings.env; sed -i 's/^# patches/patches/' kubernetes/kust*\n"
+                      "kubectl apply -k kubernetes")
+        require(all("NEW" in pod.spec.env for pod in cluster.pods.values()), "a pod has the old settings")
+        require("--engine=main" in cluster.pods["madkv-redis-0"].spec.command, "there is no engine")
+
+
 def kill(cluster, *names):
     for name in names:
         cluster.pods.pop(name).stop(signal.SIGKILL)
@@ -91,9 +130,8 @@ def test_pods_lose_volumes_get_a_partition_and_all_die(place):
         require("votes again" in cluster.pods["madkv-s0-1"].log(), "it was ready before it voted")
         cluster.follow("One more partition")
         program.require_works()
-        for line in commands_below("A volume is lost")[0]:
-            cluster.run(line.replace("-s0", "-m"))
-        require("exists already" in cluster.run(IN_POD + "madkv-admin bootstrap"), "it bootstrapped again")
+        cluster.shell(blocks_below("A volume is lost")[0].replace("-s0", "-m"))
+        require("exists already" in cluster.shell(IN_POD + "madkv-admin bootstrap"), "it bootstrapped again")
 
         at_once(Pod.wait_ready, cluster.nodes())
         kill(cluster, *(pod.spec.hostname for pod in cluster.nodes() if not pod.spec.hostname.endswith("-0")))
@@ -117,7 +155,7 @@ def require_waits_for_bootstrap(cluster):
 
 
 def test_pods_on_empty_volumes_wait_and_take_a_restore(place):
-    """Its resident has a key that the nodes get and lose by an update of their Secret."""
+    """Its resident has a key that the nodes get and lose while they run."""
     with started(place) as cluster:
         cluster.follow("Applications")
         os.environ["MADKV_KEY_FILE"] = shutil.copy(f"{cluster.folder}/keys/shop.key", place.directory)
@@ -126,14 +164,18 @@ def test_pods_on_empty_volumes_wait_and_take_a_restore(place):
         require_redis_serves(cluster)
         cluster.follow("One more partition")
         cluster.follow("Backups")
-        choice, check, restore = commands_below("Restore")
-        backup = [cluster.run(line) for line in choice][-1].split()[0]
-        with resident(cluster.managers, place.directory) as program, program.restored():
-            for line in check + restore:
-                if line.endswith("bootstrap"):
-                    require_waits_for_bootstrap(cluster)
-                cluster.run(line.replace("$BACKUP", backup))
+        choice, restore, end = blocks_below("Restore")
+        backups = [name for name in cluster.twice(choice).split() if name.endswith("Z")]
+        require(len(backups) == 2, f"two jobs have made {backups}")
+        cluster.shell(restore, fails=True)
         require_redis_serves(cluster)
-        for line in commands_below("Applications")[0][:2]:
-            cluster.run(line.replace("add /keys shop write", "remove /keys shop"))
+        restore = f"BACKUP={backups[0]}\n{restore}"
+        with resident(cluster.managers, place.directory) as program, program.restored():
+            cluster.shell(restore.replace("madkv-admin bootstrap", "false"), fails=True)
+            require_waits_for_bootstrap(cluster)
+            cluster.shell(restore)
+        cluster.shell(restore)
+        cluster.twice(end)
+        require_redis_serves(cluster)
+        cluster.twice("./keys-in-pod remove keys shop")
         wait_until("refused", lambda: "key_refused" in execute([*status, "--json"]).stdout)

@@ -9,32 +9,46 @@ import dataclasses
 import http.client
 import itertools
 import os
+import pickle
 import re
+import select
 import shutil
 import signal
+import socket
 import subprocess
+import sys
 import threading
 
+from containers.page_blocks import FILES, blocks_below
 from harness import TOOL_TIMEOUT_S, Skip, need_network
 from lab import cluster as local, network
 from lab.checks import require, wait_until
 from lab.processes import children, execute, read, running, write
 
-FILES = os.path.join(local.ROOT, "tools", "containers")
 IMAGE_USER = re.search(r"^USER (\S+)$", read(f"{FILES}/Containerfile"), re.M)[1]
+USER = "4321"   # who follows the page
 PROGRAMS = ("madkv-admin", "madkv-client", "madkv-manager", "madkv-monitor", "madkv-redis", "madkv-server")
 # A test may shorten a wait for DNS by this factor, since its own DNS is late by so much less than 30 s.
 HASTE = float(os.environ.get("MADKV_CONTAINERS_HASTE", "10"))
+# Stands in for docker and kubectl, and passes their words and input to the test.
+STUB = """#!{python} -IS
+import os, pickle, socket, sys
+given = sys.stdin.buffer.read() if {{"--stdin", "--filename=-"}} & set(sys.argv) else b""
+with socket.create_connection({address}) as link:
+    link.sendall(pickle.dumps((os.path.basename(sys.argv[0]), sys.argv[1:], given)))
+    status, out, err = pickle.load(link.makefile("rb"))
+sys.stdout.buffer.write(out)
+sys.stderr.buffer.write(err)
+sys.exit(status)
+"""
+
+
+class Refused(Exception):
+    """docker or kubectl ends with that error."""
 
 
 def call(*command, **options):
     return execute(command, timeout=TOOL_TIMEOUT_S, **options).succeeded()
-
-
-def commands_below(heading):
-    """The code blocks of a section of the page, each as a list of commands."""
-    section = re.search(rf"^#+ {heading}\n(.*?)^#", read(f"{FILES}/../docs/containers.md"), re.M | re.S)[1]
-    return [block.replace("\\\n", "").splitlines() for block in re.findall(r"```sh hosts\n(.*?)```", section, re.S)]
 
 
 def get(host, port, path):
@@ -83,7 +97,8 @@ class Container:
         programs = [word for name in PROGRAMS for word in ("--ro-bind", local.program_path(name), f"/madkv/{name}")]
         return self.runtime.net.inside(self._space, [
             "bwrap", "--unshare-pid", "--as-pid-1", "--unshare-ipc", "--unshare-uts", "--hostname", spec.hostname,
-            "--proc", "/proc", "--dev", "/dev", "--dir", "/etc", "--dir", "/madkv", *system, *programs, *spec.mounts,
+            "--proc", "/proc", "--dev", "/dev", "--chmod", "1777", "/dev/shm",
+            "--dir", "/etc", "--dir", "/madkv", *system, *programs, *spec.mounts,
             "--remount-ro", "/", "--chdir", "/",
             "setpriv", f"--reuid={user}", f"--regid={group or 0}", f"--groups={spec.group}", "--inh-caps=-all",
             "env", "-i", "PATH=/madkv:/usr/bin:/bin",
@@ -92,6 +107,12 @@ class Container:
     def execute(self, *command):
         """Runs a further command with the same network, mounts, user and environment."""
         return execute(self._inside(["timeout", str(TOOL_TIMEOUT_S), *command]))
+
+    def answer(self, command, given=b""):
+        """Likewise, for a stub."""
+        done = subprocess.run(self._inside(["timeout", str(TOOL_TIMEOUT_S), *command]), input=given,
+                              capture_output=True, check=False)
+        return done.returncode, done.stdout, done.stderr
 
     def log(self):
         return read(self._log)
@@ -138,9 +159,17 @@ class Runtime(contextlib.ExitStack):  # pylint: disable=too-many-instance-attrib
         self._names, self._lock, self._delay_s = {}, threading.Lock(), dns_delay_s
         os.mkdir(place.path("logs"))
         self._dns = self._start_dns(search)
-        self.folder = shutil.copytree(FILES, place.path("containers"), ignore=shutil.ignore_patterns("keys"))
-        for line in commands_below("The image and the credentials")[0][2:]:
-            self.shell(line)
+        self.folder = shutil.copytree(FILES, place.path("tools/containers"),
+                                      ignore=shutil.ignore_patterns("keys", ".env", "disk"))
+        self._stubs = self.enter_context(socket.create_server(("127.0.0.1", 0)))
+        stub = STUB.format(python=sys.executable, address=self._stubs.getsockname())
+        os.mkdir(place.path("bin"))
+        for name, text in (("docker", stub), ("kubectl", stub), ("id", f"#!/bin/sh\necho {USER}"),
+                           ("sleep", f'#!/bin/sh\nexec /bin/sleep "$(($1 * {1000 / HASTE:.0f}))e-3"')):
+            write(place.path(f"bin/{name}"), text)
+            os.chmod(place.path(f"bin/{name}"), 0o755)
+        for _ in range(2):
+            self.shell("cd ../..\n" + blocks_below("The image and the credentials")[0])
 
     def _start_dns(self, search):
         hosts, settings, log = (self.place.path(name) for name in ("hosts", "resolv.conf", "dns.log"))
@@ -155,10 +184,42 @@ class Runtime(contextlib.ExitStack):  # pylint: disable=too-many-instance-attrib
         wait_until("started (dnsmasq)", lambda: hosts in read(log))
         return dns
 
-    def shell(self, line):
-        """Runs a command of the page. One in `docker run` runs on this machine."""
-        line = re.sub(r"^docker run .* madkv-admin (.*) /keys", rf"{local.program_path('madkv-admin')} \1 keys", line)
-        return call("sh", "-ec", line, cwd=self.folder)
+    def docker(self, words, _given):
+        """Each stub has such a method. It returns the status, stdout and stderr, or None for a silent success."""
+        if words[0] == "run":
+            rest = [word.replace("/keys", "keys") for word in words[words.index("madkv-admin") + 1:]]
+            call(local.program_path("madkv-admin"), *rest, cwd=self.folder)
+
+    def _serve_stub(self):
+        with self._stubs.accept()[0] as link, link.makefile("rb") as request:
+            program, words, given = pickle.load(request)
+            try:
+                answer = getattr(self, program)(words, given) or (0, b"", b"")
+            except Refused as error:
+                answer = 1, b"", f"{error}\n".encode()
+            link.sendall(pickle.dumps(answer))
+
+    def shell(self, script, fails=False):
+        """Runs commands of the page in a new shell, and returns what they print."""
+        log = self.place.path("shell.log")
+        with open(log, "wb") as out, subprocess.Popen(
+                ["bash", "-ec", script], cwd=self.folder, env={"PATH": f"{self.place.path('bin')}:/usr/bin:/bin"},
+                stdin=subprocess.DEVNULL, stdout=out, stderr=out) as shell, contextlib.ExitStack() as stack:
+            stack.callback(shell.kill)
+            stack.callback(os.close, ended := os.pidfd_open(shell.pid))
+            while ended not in select.select([self._stubs, ended], [], [])[0]:
+                self._serve_stub()
+        require((shell.returncode != 0) == fails, f"{script}ended with {shell.returncode}: {read(log)}")
+        return read(log)
+
+    def twice(self, script):
+        self.shell(script)
+        return self.shell(script)
+
+    def follow(self, heading):
+        """Runs each block of a section of the page, and then again."""
+        for block in blocks_below(heading):
+            self.twice(block)
 
     def publish(self, name, address):
         """After the delay of DNS the name has that address, or none."""

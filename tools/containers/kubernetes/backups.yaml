@@ -35,7 +35,7 @@ spec:
                   madkv-admin backup "/backups/$$(date -u +%Y-%m-%dT%H%M%SZ)" &
                   wait $!
                   exec madkv-admin prune --keep 14 /backups
-              envFrom: [{configMapRef: {name: madkv}}]
+              envFrom: [{configMapRef: {name: madkv-settings}}]
               resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 1Gi}}
               securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
               volumeMounts: [{name: keys, mountPath: /keys}, {name: backups, mountPath: /backups}]
@@ -48,38 +48,42 @@ spec:
                 items:
                   - {key: admin.key, path: client.key}
 ---
-# Scale this to 1 to list, copy or restore backups, and back to 0 so that the nightly job can mount them.
-apiVersion: apps/v1
-kind: Deployment
+# Never runs by itself. A job that is made from it mounts the backups for a day, to list, copy or restore them.
+apiVersion: batch/v1
+kind: CronJob
 metadata: {name: madkv-tools}
 spec:
-  replicas: 0
-  selector: {matchLabels: {app: madkv-tools}}
-  template:
-    metadata: {labels: {app: madkv-tools}}
+  schedule: 0 0 1 1 *
+  suspend: true
+  jobTemplate:
     spec:
-      terminationGracePeriodSeconds: 1
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: tools
-          image: madkv
-          command: [sleep, infinity]
-          env: [{name: TMPDIR, value: /backups}]
-          envFrom: [{configMapRef: {name: madkv}}]
-          resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 1Gi}}
-          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-          volumeMounts: [{name: keys, mountPath: /keys}, {name: backups, mountPath: /backups}]
-      volumes:
-        - {name: backups, persistentVolumeClaim: {claimName: madkv-backups}}
-        - name: keys
-          secret:
-            secretName: madkv-keys
-            defaultMode: 0440
-            items:
-              - {key: admin.key, path: client.key}
+      ttlSecondsAfterFinished: 0
+      template:
+        metadata: {labels: {app: madkv-tools}}
+        spec:
+          restartPolicy: Never
+          terminationGracePeriodSeconds: 1
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            fsGroup: 10001
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: tools
+              image: madkv
+              command: [sleep, 1d]
+              env: [{name: TMPDIR, value: /backups}]
+              envFrom: [{configMapRef: {name: madkv-settings}}]
+              resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 1Gi}}
+              securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+              volumeMounts: [{name: keys, mountPath: /keys}, {name: backups, mountPath: /backups}]
+          volumes:
+            - {name: backups, persistentVolumeClaim: {claimName: madkv-backups}}
+            - name: keys
+              secret:
+                secretName: madkv-keys
+                defaultMode: 0440
+                items:
+                  - {key: admin.key, path: client.key}

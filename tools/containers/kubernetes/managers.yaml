@@ -38,7 +38,7 @@ spec:
             - --probe_listen=0.0.0.0:3600
             - --keys=/keys
             - --backer_path=/data
-          envFrom: [{configMapRef: {name: madkv}}]
+          envFrom: [{configMapRef: {name: madkv-settings}}]
           env:
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: DOMAIN, value: madkv.$(NAMESPACE).svc}

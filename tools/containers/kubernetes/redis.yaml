@@ -24,15 +24,20 @@ spec:
         - name: redis
           image: madkv
           command: [madkv-redis, "--listen=0.0.0.0:6379", --password_file=/keys/redis.password]
-          envFrom: [{configMapRef: {name: madkv}}]
+          envFrom: [{configMapRef: {name: madkv-settings}}]
+          # The pod is not ready until it has read from the cluster once.
+          startupProbe:
+            exec: {command: [sh, -c, "REDISCLI_AUTH=`cat /keys/redis.password` timeout 4 redis-cli -e EXISTS probe"]}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 100000
           readinessProbe: {tcpSocket: {port: 6379}, periodSeconds: 2}
           # The Service may send new connections for a moment after the pod was told to stop.
           lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}
           resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 1Gi}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-          volumeMounts: [{name: keys, mountPath: /keys}, {name: engine, mountPath: /dev/shm}]
+          volumeMounts: [{name: keys, mountPath: /keys}]
       volumes:
-        - {name: engine, emptyDir: {medium: Memory}} # for the files of --engine
         - name: keys
           secret:
             secretName: madkv-keys
