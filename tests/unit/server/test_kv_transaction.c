@@ -257,6 +257,17 @@ TEST_LOOP(test_function_runs_again_past_a_bound_only_if_its_reads_have_changed, 
     tx_free(tx);
 }
 
+TEST(test_view_is_served_only_by_the_undo_log_that_marked_it)
+{
+    const struct wire_view view = {.undo_id = 1, .first = 5, .last = 5};
+    struct kv_undo undo = {.place = 5};
+    for (uint64_t id = 1; id <= 2; id++) {
+        kv_undo_mark(&undo, id, WIRE_SNAPSHOT_MS);
+        ck_assert(kv_undo_serves(&undo, &view) == (id == 1));
+        kv_undo_stop(&undo);
+    }
+}
+
 TEST(test_server_keeps_one_old_value_of_a_hot_key_and_none_without_a_snapshot)
 {
     overwrite_large(1, 2);
