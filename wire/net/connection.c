@@ -36,7 +36,7 @@ static size_t next_way(const struct wire_connection *self)
         return keys->is_optional ? keys->count : 0;
     const bool has_tried =
         self->zmtp.stage == ZMTP_READY ||
-        (self->zmtp.stage == ZMTP_GREETING && wire_stream_unsent(&self->stream) == 0);
+        (self->zmtp.stage == ZMTP_GREETING && self->stream.has_ended && wire_stream_unsent(&self->stream) == 0);
     return has_tried && self->way + 1 < keys->count ? self->way + 1 : 0;
 }
 

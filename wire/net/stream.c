@@ -214,7 +214,8 @@ bool wire_stream_fill(struct wire_stream *self)
         wire_writer_free(in);
     if (in->size == in->capacity && 2 * in->capacity > IN_BYTES_MAX)
         return false;
-    return wire_stream_receive(self, IN_BYTES, 1, SIZE_MAX) == WIRE_INTAKE_ALIVE;
+    self->has_ended = wire_stream_receive(self, IN_BYTES, 1, SIZE_MAX) != WIRE_INTAKE_ALIVE;
+    return !self->has_ended;
 }
 
 void wire_stream_shrink(struct wire_stream *self, size_t kept_bytes)

@@ -27,6 +27,7 @@ struct wire_stream {
     int epoll;       /* the set it is in */
     void *owner;     /* what the set reports for it */
     uint32_t events; /* that the set reports */
+    bool has_ended;  /* wire_stream_fill has found it broken or at its end */
     struct wire_writer
         out;               /* written and not known taken by the kernel; append to it, then flush */
     size_t out_sent;       /* bytes of it that the kernel took */
