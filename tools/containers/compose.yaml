@@ -1,5 +1,5 @@
 # Three managers, one partition of three replicas, and madkv-redis, on one machine. ../docs/containers.md has the steps.
-# The file .env beside this one names the image, the user and the project.
+# The file .env beside this one names the image, the user, the project, and any folder in place of a volume.
 
 x-program: &program
   image: ${MADKV_IMAGE:-madkv:1}
@@ -59,9 +59,9 @@ services:
   m-0: {<<: *manager, hostname: m-0, volumes: ["m-0:/data"]}
   m-1: {<<: *manager, hostname: m-1, volumes: ["m-1:/data"]}
   m-2: {<<: *manager, hostname: m-2, volumes: ["m-2:/data"]}
-  s0-0: {<<: *s0, hostname: s0-0, volumes: ["s0-0:/data"]}
-  s0-1: {<<: *s0, hostname: s0-1, volumes: ["s0-1:/data"]}
-  s0-2: {<<: *s0, hostname: s0-2, volumes: ["s0-2:/data"]}
+  s0-0: {<<: *s0, hostname: s0-0, volumes: ["${MADKV_DISK_0:-s0-0}:/data"]}
+  s0-1: {<<: *s0, hostname: s0-1, volumes: ["${MADKV_DISK_1:-s0-1}:/data"]}
+  s0-2: {<<: *s0, hostname: s0-2, volumes: ["${MADKV_DISK_2:-s0-2}:/data"]}
 
   redis:
     <<: *program

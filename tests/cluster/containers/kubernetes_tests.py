@@ -103,7 +103,11 @@ def rotate(runtime, heading, managers):
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
 def test_rotation_of_the_pods_key_fails_no_call(place, protocol):
     with started(place, protocol) as cluster:
+        cluster.shell("cp -a keys outdated; mv keys current; ln -s current keys")
         rotate(cluster, "Rotation", cluster.managers)
+        secret = cluster.secrets["madkv-keys"]
+        said = cluster.shell("ln -sfn outdated keys; ./keys-in-pod rotate keys", fails=True)
+        require("lacks the newest key" in said and cluster.secrets["madkv-keys"] == secret, said)
         require_redis_serves(cluster)
 
 
@@ -113,7 +117,7 @@ def test_pods_get_the_right_image_a_larger_disk_new_settings_and_an_engine(place
         cluster.follow("A larger disk")
         require(all("20Gi" in str(item) for (kind, name), item in cluster.objects.items()
                     if "madkv-s0" in name and kind != "poddisruptionbudget"), "a claim has its old size")
-        cluster.shell("echo NEW=1 >> kubernetes/settings.env; sed -i 's/^# patches/patches/' kubernetes/kust*\n"
+        cluster.shell("echo NEW=1 >> kubernetes/settings.env; sed -i '/patches/s/#//' kubernetes/kust*\n"
                       "kubectl apply -k kubernetes")
         require(all("NEW" in pod.spec.env for pod in cluster.pods.values()), "a pod has the old settings")
         require("--engine=main" in cluster.pods["madkv-redis-0"].spec.command, "there is no engine")

@@ -32,7 +32,7 @@ spec:
                 - -ec
                 - |
                   trap 'exit 143' TERM
-                  madkv-admin backup "/backups/$$(date -u +%Y-%m-%dT%H%M%SZ)" &
+                  madkv-admin backup "/backups/$$(date -u +%Y-%m-%dT%H%M%S.%3NZ)" &
                   wait $!
                   exec madkv-admin prune --keep 14 /backups
               envFrom: [{configMapRef: {name: madkv-settings}}]

@@ -6,7 +6,7 @@ images:
 configMapGenerator:
   - {name: madkv-settings, envs: [settings.env]} # its name changes with its content
   - {name: madkv, envs: [settings.env], options: {disableNameSuffixHash: true}} # for your applications
-# patches: [{path: engine.yaml}]
+#patches: [{path: engine.yaml}]
 resources:
   - cluster.yaml
   - managers.yaml
