@@ -69,7 +69,7 @@ def test_shared_library_shows_its_own_names_only(place):
     names = {line.split()[2].split("@")[0] for line in
              Installed.run("nm", "-D", "--defined-only", library).splitlines() if line.split()[1] != "A"}
     header = read(os.path.join(local.ROOT, "client", "madkv.h"))
-    declared = set(re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header, re.M))
+    declared = set(re.findall(r"^(?!typedef)[a-z].*?\b(madkv_\w+)\(", header, re.M))
     require(names == declared, f"shown, or declared in madkv.h, but not both: {sorted(names ^ declared)}")
     packaged = set(re.findall(r"madkv_\w+", read(os.path.join(local.ROOT, "tools/package/debian/libmadkv0.symbols"))))
     require(names == packaged, f"shown, or listed in libmadkv0.symbols, but not both: {sorted(names ^ packaged)}")
