@@ -110,6 +110,7 @@ static void start_over(struct smr_fetch *self)
     self->at = empty_mark(self);
     self->afresh = true;
     self->without = 0;
+    self->spent = 0;
     wire_writer_clear(&self->image);
 }
 
@@ -150,6 +151,18 @@ static wire_time patience(const struct smr_fetch *self)
 {
     wire_time once = self->bytes == 0 ? self->timing.resend : self->timing.piece;
     return wire_time_max(once << (self->repeats < 4 ? self->repeats : 4), self->slack);
+}
+
+/* Returns how long the asked peer may stay silent. The group may need this replica for its majority. So if another peer offers
+ * a snapshot, the fetch waits only for about as long as starting over would take. */
+static wire_time silence_allowed(const struct smr_fetch *self)
+{
+    wire_time timeout = self->timing.silence;
+    if (self->offers != 0 && self->at.snapshot == 0)
+        return 2 * self->timing.resend;
+    if (self->offers != 0 && self->at.totals.bytes <= self->bytes + WIRE_PIECE_BYTES)
+        timeout = wire_time_min(timeout, self->timing.piece + 2 * self->spent);
+    return timeout << self->lost;
 }
 
 static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
@@ -321,6 +334,9 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
     if (denied->snapshot == WIRE_SNAPSHOT_PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
         self->offers |= 1u << denied->peer;
         self->alternative = denied->peer;
+        self->shunned[denied->peer] = wire_time_min(self->shunned[denied->peer], now + BUSY_FOR);
+        if (self->state == SMR_FETCH_ASKING)
+            self->deadline = wire_time_min(self->deadline, wire_time_max(now, self->asked + silence_allowed(self)));
     }
     if (!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot)
         return;
@@ -469,6 +485,9 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
                     struct smr_out *out)
 {
     const struct wire_snapshot_body *piece = &m->snapshot;
+    if (self->state == SMR_FETCH_ASKING && self->at.snapshot == 0 && (self->without >> piece->peer & 1) != 0 &&
+        smr_receiver_is_next(&self->at, NULL, self->from, piece))
+        self->peer = piece->peer; /* it was only slow */
     if (!is_awaited(self, piece->peer) || !smr_receiver_is_next(&self->at, wanted_image(self), self->from, piece)) {
         self->counters->pieces_misplaced++;
         if (is_awaited(self, piece->peer)) { /* it answers an older question, and the newest later */
@@ -478,6 +497,7 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
         return;
     }
     self->took = now - self->asked;
+    self->spent += self->repeats == 0 ? self->took : 0;
     self->slack = wire_time_min(self->slack, 2 * self->took);
     self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
     struct span payload = buf_span(m->payload);
@@ -511,15 +531,12 @@ static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
         ask_next(self, now, out);
 }
 
-/* A silent peer gets no extra time if nothing has come yet and another peer offers a snapshot. */
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    wire_time timeout = self->timing.silence << (self->at.snapshot == 0 && self->offers != 0 ? 0 : self->lost);
-    if (now - self->asked < timeout) {
+    if (now - self->asked < silence_allowed(self)) {
         self->repeats++;
         send_ask(self, now, out);
-        if (self->deadline - self->asked >= self->timing.silence / 2)
-            probe_others(self, out);
+        probe_others(self, out);
         return;
     }
     self->counters->servers_given_up++;

@@ -3,7 +3,7 @@
  * One at a time, from one peer at a time, piece by piece: each is asked for when the one before has come,
  * put into the staging table at once and made durable some megabytes at a time. A peer that falls silent,
  * is busy or has nothing new enough is left for a while and another one asked; the leader only if no other
- * will do. While a peer is silent the fetch probes the others. If some offer a snapshot, it skips the rest. While the
+ * will do. While a peer is silent the fetch probes the others. If some offer a snapshot, it soon turns to those. While the
  * group is at work it takes its time (smr/snapshot/pace.h). Whatever does not fit is refused and asked for again; a whole snapshot whose parts do not fit
  * together is thrown away, and its peer avoided for longer.
  *
@@ -56,6 +56,7 @@ struct smr_fetch {
     bool rests;                 /* pacing: that is settled, and counted from then on */
     unsigned repeats;           /* and how often since */
     wire_time took;             /* from the first question for the last piece until it came */
+    wire_time spent;            /* the sum of that over the pieces of this snapshot that needed no repeat */
     wire_time slack;            /* the least patience, once a piece has come twice */
     unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
     unsigned offers;            /* bit per peer that answered a probe with a new enough snapshot, since `asked` */

@@ -12,7 +12,8 @@
 #define SAY_STREAMING_EVERY WIRE_SECOND /* to the own acceptor, while it is so */
 #define SPARE_ROOM (5 * WIRE_SECOND)    /* nobody is served for so long: some checkpoints are tried meanwhile */
 #define LOOK_FOR_ROOM (WIRE_SECOND / 8) /* while a view is open, whether or not anybody asks */
-#define KEEP_AFTER_END (2 * WIRE_SECOND) /* time for a receiver to ask again for a lost last piece */
+#define BUSY_FOR WIRE_SECOND             /* after a new piece; then another reader may begin, too */
+#define KEPT_FOR (2 * WIRE_SECOND)       /* time for a receiver to ask again for a lost piece */
 #define ROOM_TRIES_MAX 8                 /* a reader needs some to discard its old data */
 
 struct streamer {
@@ -30,7 +31,9 @@ struct streamer {
     wire_replica to;             /* which peer is served; WIRE_NO_REPLICA: a backup, through the own API */
     wire_time opened;            /* when */
     wire_time idle_at;           /* closed then unless it asks again */
-    wire_time busy_until;        /* other readers are refused until then */
+    wire_time busy_until;        /* no other reader begins until then */
+    wire_time kept_until;        /* no other reader replaces the view until then */
+    uint64_t last_piece[WIRE_REPLICA_COUNT_MAX]; /* by sender: the checksum of the piece that it got last */
     wire_time told_at;           /* the acceptor was told last */
     wire_time look_at;           /* for room, then */
     wire_time spared_at;         /* room ran short, and the view was closed; 0: there was enough since */
@@ -103,6 +106,7 @@ static void open_view(struct streamer *self, wire_time now, wire_replica to, boo
     self->to = to;
     self->opened = now;
     self->told_at = now - SAY_STREAMING_EVERY;
+    memset(self->last_piece, 0, sizeof self->last_piece);
     self->bytes = self->tries_without_room = 0;
 }
 
@@ -191,6 +195,21 @@ static void say_sent(const struct streamer *self, struct smr_out *out)
                     self->snapshot, megabytes);
 }
 
+/* Keeps other readers out for a while. A majority may wait for one of them, and this reader may be dead or deaf. So a repeated
+ * question earns no time. A new one protects the view for about as long as the reader has worked on it. */
+static void reserve(struct streamer *self, wire_time now, const struct wire_message *ask, const struct wire_snapshot_body *piece)
+{
+    uint64_t *last = &self->last_piece[ask->sender.replica];
+    wire_time worked = piece->last && piece->image ? 0 : now - self->opened;
+    if (is_of_backup(ask)) {
+        self->busy_until = self->kept_until = self->idle_at;
+    } else if (piece->checksum != *last) {
+        self->busy_until = now + BUSY_FOR;
+        self->kept_until = wire_time_min(self->idle_at, now + KEPT_FOR + worked);
+    }
+    *last = piece->checksum;
+}
+
 static void send_piece(struct streamer *self, wire_time now, const struct wire_message *m,
                        struct smr_out *out)
 {
@@ -210,7 +229,7 @@ static void send_piece(struct streamer *self, wire_time now, const struct wire_m
     self->bytes += n->payload->size;
     self->counters.pieces_sent++;
     self->idle_at = now + WIRE_STREAM_IDLE_MS * WIRE_MS;
-    self->busy_until = last && ask->image && !is_of_backup(m) ? now + KEEP_AFTER_END : self->idle_at;
+    reserve(self, now, m, &n->snapshot);
     /* A peer asks for the image last, a backup for the pairs. */
     if (last && ask->image == (self->to != WIRE_NO_REPLICA)) {
         self->counters.snapshots_sent++;
@@ -243,9 +262,20 @@ static void ask_for_newer(struct streamer *self, wire_time now, wire_slot from, 
     self->save_asked_at = now;
 }
 
-static bool is_busy(const struct streamer *self, wire_time now, wire_replica from)
+/* Returns true if a replica can read the view that was opened for another one. */
+static bool can_share(const struct streamer *self, const struct wire_message *m)
 {
-    return self->view != NULL && self->to != from && now < self->busy_until;
+    return self->view != NULL && self->backup_image == NULL && !is_of_backup(m) && self->snapshot >= m->snapshot_ask.from;
+}
+
+/* A reader that has begun this snapshot always goes on. */
+static bool is_busy(const struct streamer *self, wire_time now, const struct wire_message *m)
+{
+    if (self->view == NULL || self->to == reader_of(m))
+        return false;
+    if (!can_share(self, m))
+        return now < self->kept_until;
+    return now < self->busy_until && m->snapshot_ask.snapshot != self->snapshot;
 }
 
 /* Is the view good for whoever asks? It stays open even if the question is about another snapshot: that may
@@ -278,7 +308,7 @@ static void look_for_room(struct streamer *self, wire_time now)
  * the newest one. */
 static void note_reader_without_room(struct streamer *self, wire_time now)
 {
-    self->busy_until = now;
+    self->busy_until = self->kept_until = now;
     if (++self->tries_without_room >= ROOM_TRIES_MAX)
         close_view(self);
 }
@@ -297,15 +327,15 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     bool withholds = self->doubt == WIRE_DOUBT_DIVERGED;
     if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m))
         note_reader_without_room(self, now);
-    if (withholds || spares_room(self, now) || is_busy(self, now, reader_of(m))) {
+    if (withholds || spares_room(self, now) || is_busy(self, now, m)) {
         deny(self, m, !withholds, out);
         return;
     }
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
-    bool was_open = goes_on(self, m);
+    bool was_open = goes_on(self, m) || (now < self->kept_until && can_share(self, m));
     if (!was_open)
         open_view(self, now, reader_of(m), is_of_backup(m));
-    if (!goes_on(self, m) || (ask->snapshot != 0 && ask->snapshot != self->snapshot)) {
+    if (self->view == NULL || self->snapshot < ask->from || (ask->snapshot != 0 && ask->snapshot != self->snapshot)) {
         deny(self, m, false, out);
         if (self->snapshot < ask->from)
             ask_for_newer(self, now, ask->from, out);
@@ -313,6 +343,7 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
             close_view(self);
         return;
     }
+    self->to = reader_of(m);
     if (!was_open)
         say_begun(self, out);
     send_piece(self, now, m, out);

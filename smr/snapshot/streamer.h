@@ -1,8 +1,8 @@
 /* The streamer: sends the state in this replica's base to a peer that asks for it, a piece an answer
  * (smr/snapshot/snapshot.h). It has a thread and sockets of its own, so that votes and heartbeats never wait.
  *
- * It serves one peer at a time, from one view of the base. What it knows of the peer is which view that is
- * and when it last asked: everything else a question says itself, so that questions may be lost, doubled
+ * It serves from one view of the base, and lets a second peer begin only once the first makes no progress. It knows only which
+ * piece a peer got last, and when: everything else a question says itself, so that questions may be lost, doubled
  * and late. A view that nobody asks for is closed.
  *
  * While nobody asks, it compares the base with its image now and then (smr/snapshot/scrub.h).
