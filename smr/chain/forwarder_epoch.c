@@ -4,6 +4,7 @@
 #include "wire/log/entry.h"
 
 #define TROUBLE_SURE_AFTER (3 * WIRE_SECOND) /* a shorter one may come from a late message, or mend itself */
+#define DEAF_AFTER WIRE_SECOND
 #define TROUBLE_SAID_EVERY (30 * WIRE_SECOND)
 
 /* --- troubles ----------------------------------------------------------------------------------- */
@@ -47,8 +48,19 @@ static uint64_t pulse_flags(const struct forwarder *self, wire_time now, bool lo
     return near && !self->gives_way ? WIRE_PULSE_READY : 0;
 }
 
+static uint64_t reached(const struct forwarder *self, wire_time now)
+{
+    uint64_t reached = (uint64_t)1 << self->self.replica;
+    for (int i = 0; i < self->view.count; i++) {
+        wire_replica member = self->view.members[i].replica;
+        reached |= (uint64_t)(now - self->greeted[member] < FORWARDER_GREETED) << member;
+    }
+    return reached;
+}
+
 /* A member whose disk takes nothing, or that lost what it held, or the state that this led to, gives no sign
- * of life, and is cut out if another one holds everything. Nor does one that the chain is to do without, or that is slow. */
+ * of life, and is cut out if another one holds everything. Nor does one that the chain is to do without, or that is slow.
+ * Nor does a replica that hears no manager: they may still hear it, and would wait for it in each new epoch. */
 static bool is_lost(struct forwarder *self, wire_time now)
 {
     bool member = self->state >= FORWARDER_ADOPTING;
@@ -56,7 +68,8 @@ static bool is_lost(struct forwarder *self, wire_time now)
     self->counters.stuck_silences += stuck;
     if (self->old_disk.since != 0)
         return true; /* see forwarder_compare.c */
-    return stuck || (member && (self->broken || !self->fit || chain_plan_lets_go(self) || self->gives_way));
+    bool is_deaf = now - self->unanswered_since >= DEAF_AFTER + 2 * self->timing.far;
+    return stuck || is_deaf || (member && (self->broken || !self->fit || chain_plan_lets_go(self, reached(self, now)) || self->gives_way));
 }
 
 bool chain_epoch_is_lost(const struct forwarder *self)
@@ -86,16 +99,6 @@ static void say_old_disks(struct forwarder *self, wire_time now, struct smr_out 
                 "this replica's disk is older than its chain, and it waits for the other disks: start all "
                 "replicas of the partition; start one that has lost its disk on an empty directory, with "
                 "--accept_data_loss", out);
-}
-
-static uint64_t reached(const struct forwarder *self, wire_time now)
-{
-    uint64_t reached = (uint64_t)1 << self->self.replica;
-    for (int i = 0; i < self->view.count; i++) {
-        wire_replica member = self->view.members[i].replica;
-        reached |= (uint64_t)(now - self->greeted[member] < FORWARDER_GREETED) << member;
-    }
-    return reached;
 }
 
 void chain_epoch_greet(struct forwarder *self, struct smr_out *out)
@@ -152,6 +155,8 @@ static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *
     note_loss(self, now, out);
     say_old_disks(self, now, out);
     attach(self, now, out);
+    if (self->unanswered_since == 0)
+        self->unanswered_since = now;
     ask(self, now, pulse_flags(self, now, is_lost(self, now)), reached(self, now), out);
 }
 
@@ -324,6 +329,7 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
         smr_peers_die_replaced(out);
         return;
     }
+    self->unanswered_since = 0;
     if (!ours || answer.verdict != WIRE_CHAIN_OK || number > self->pulse_number ||
         number + FORWARDER_PULSES <= self->pulse_number) {
         self->counters.senseless_messages++;

@@ -1,6 +1,6 @@
 /* Reconfiguration of a chain: the operator changes its length. A new seat catches up outside and
  * joins at the tail, like a replica that returns. A surplus seat stops asking for leases once all
- * remaining members hold everything. The managers then remove it like any silent member.
+ * remaining members hold everything, and answer. The managers then remove it like any silent member.
  *
  * The electorate decides nothing here. The keeper stores it to know how many peers it has. */
 #include "smr/chain/forwarder_state.h"
@@ -38,13 +38,13 @@ bool chain_plan_is_surplus(const struct forwarder *self)
     return self->plan.wish != 0 && self->self.replica >= self->plan.wish;
 }
 
-bool chain_plan_lets_go(const struct forwarder *self)
+bool chain_plan_lets_go(const struct forwarder *self, uint64_t reached)
 {
     int staying = 0;
     for (int i = 0; i < self->view.count; i++) {
         const struct wire_chain_member *member = &self->view.members[i];
         staying += member->replica < self->plan.wish && member->whole &&
-                   !forwarder_is_replaced(self, member);
+                   (reached >> member->replica & 1) != 0 && !forwarder_is_replaced(self, member);
     }
     return chain_plan_is_surplus(self) && staying == self->plan.wish;
 }

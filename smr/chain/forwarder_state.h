@@ -137,6 +137,7 @@ struct forwarder {
     uint64_t pulse_number;             /* last question to the managers */
     wire_time pulse_sent[FORWARDER_PULSES]; /* when each was asked, by number modulo size */
     wire_slot pulse_chosen[FORWARDER_PULSES]; /* own_chosen then */
+    wire_time unanswered_since;        /* the first pulse since the managers answered last; 0: none */
     wire_time pulse_at;                /* the last one that was due by time ... */
     wire_time pulse_deadline;          /* ... and the next one */
     uint64_t refusing;                 /* replicas whose machines refuse connections, a bit each ... */
@@ -316,6 +317,6 @@ void chain_plan_receive(struct forwarder *self, const struct wire_message *m, st
 /* The wished chain is without this seat ... */
 bool chain_plan_is_surplus(const struct forwarder *self);
 /* ... and all its members hold everything. */
-bool chain_plan_lets_go(const struct forwarder *self);
+bool chain_plan_lets_go(const struct forwarder *self, uint64_t reached);
 
 #endif
