@@ -164,13 +164,18 @@ void compare_receive_question(struct keeper *self, const struct wire_message *m,
     const struct own_digest *found =
         keep_is_overruled(self) ? NULL : find_digest(&self->comparison, m->compare.slot);
     const struct wire_digest_body own = found == NULL ? (struct wire_digest_body){0} : found->of;
-    struct wire_message *n = keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_COMPARED, m);
-    n->compared = (struct wire_compared_body){.slot = own.slot,
-                                              .batch = own.batch,
-                                              .log = own.log,
-                                              .state = own.state,
-                                              .votes = self->votes && !self->marks.is_copy};
-    history_sign(self, &n->compared);
+    struct wire_compared_body answer = {.slot = own.slot,
+                                        .batch = own.batch,
+                                        .log = own.log,
+                                        .state = own.state,
+                                        .votes = self->votes && !self->marks.is_copy};
+    history_sign(self, &answer);
+    /* The peer cuts its log by the answer's chosen slot (slots.c), so the disk records that first. */
+    bool records = self->protocol->disks_vote && self->log_room != SMR_ROOM_NONE;
+    if (records && answer.chosen > self->put_chosen)
+        keeper_put_state(self, out);
+    keeper_answer(self, out, records ? SMR_SEND_DURABLE : SMR_SEND, WIRE_MESSAGE_COMPARED, m)
+        ->compared = answer;
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */

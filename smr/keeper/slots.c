@@ -164,23 +164,45 @@ static bool must_give_up_tail(const struct keeper *self, wire_time now)
     return self->log_room == SMR_ROOM_NONE || (self->full && now - self->full_since >= TAIL_PATIENCE);
 }
 
+/* Returns true if a majority would still know after a crash that the slot is chosen (compare.c). Older programs cannot say. */
+static bool is_recorded(const struct keeper *self, wire_slot slot)
+{
+    unsigned count = 0;
+    for (wire_replica i = 0; i < self->electorate.voters; i++) {
+        const struct smr_peer *peer = &self->peers.known[i];
+        bool cannot_say = self->features == 0 || (peer->process.program.has_answered && !programs_can_compare(self, i));
+        count += i == self->self.replica || cannot_say || peer->disk.history.position.chosen >= slot;
+    }
+    return count >= smr_quorum(self->electorate.voters);
+}
+
 /* Returns the last slot that goes with the tail; at least `free`. A peer's disk records that a slot is chosen only with a later
- * write, up to a window later. So after a crash a majority may have to learn the newest slots again. Without them it would
- * need snapshots, which do not fit on full disks. Full disks take only small writes, so these slots cost little room. */
+ * write, up to a window later. So after a crash peers may have to learn the newest slots again. Without them they would
+ * need snapshots, which do not fit on full disks. A slot stays while a majority may need it, or if it costs little room. */
 static wire_slot end_of_tail(struct keeper *self, wire_slot free, struct smr_out *out)
 {
     wire_slot slot = self->hard.chosen;
-    if (self->log_room == SMR_ROOM_NONE || !self->protocol->disks_vote || keeper_is_alone(self) ||
-        self->saved <= self->hard.cut || self->saved + WIRE_WINDOW_SLOTS <= slot)
+    if (!self->protocol->disks_vote || keeper_is_alone(self) || self->saved <= self->hard.cut ||
+        self->saved + WIRE_WINDOW_SLOTS <= slot)
         return self->saved;
-    uint64_t share = self->checkpointing.tail_bytes / 16, left = share < NEWEST_BYTES ? share : NEWEST_BYTES;
+    uint64_t share = self->log_room == SMR_ROOM_NONE ? 0 : self->checkpointing.tail_bytes / 16;
+    uint64_t left = share < NEWEST_BYTES ? share : NEWEST_BYTES;
     for (; slot > free && slot + WIRE_WINDOW_SLOTS > self->hard.chosen; slot--) {
         const struct smr_log_entry *entry;
+        if (!is_recorded(self, slot))
+            continue;
         if (keeper_slot(self, slot, &entry, out) != WIRE_OK || entry->batch->size > left)
             break;
         left -= entry->batch->size;
     }
     return slot < self->saved ? slot : self->saved;
+}
+
+/* A replica whose data differ takes no snapshot, and it may be the right one. So it must be able to catch up from the log, until
+ * the replicas have compared their data after an operator's decision. */
+static bool is_disputed(const struct keeper *self, wire_time now)
+{
+    return self->marks.opponents != 0 || now < self->keep.until;
 }
 
 /* Up to where only a replica that is far behind needs the log; it may fetch a snapshot. */
@@ -190,6 +212,8 @@ static wire_slot behind_the_tail(struct keeper *self, wire_time now, struct smr_
     if (keep->keeps_all)
         return 0;
     uint64_t bytes = self->log.ops->bytes(self->log.self);
+    if (is_disputed(self, now) && !must_give_up_tail(self, now) && bytes <= self->log.ops->room(self->log.self))
+        return 0;
     wire_slot free = self->saved > keep->tail_slots ? self->saved - keep->tail_slots : 0;
     if (bytes > keep->tail_bytes || must_give_up_tail(self, now))
         free = end_of_tail(self, free, out);
