@@ -5,6 +5,7 @@
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
+#include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
 #include "tests/sim/sim_serial.h"
 #include "tests/sim/sim_truth.h"
@@ -21,7 +22,6 @@ const char *sim_only_fault;
 #include "smr/keeper/keeper.h"
 
 enum { LINE_BYTES_MAX = 1024 }; /* of a note or a failure */
-enum { NEW_CLIENT_CALLS = 8, LOCKED_ROUND_TRIPS = 16, LOCKED_COMMITS = 8 };
 #define ORDERS_WITHIN (60 * WIRE_SECOND)    /* after the last call */
 #define CONVERGED_WITHIN (32 * WIRE_SECOND) /* after the last order */
 #define WITNESSED_WITHIN (3 * WIRE_SECOND)  /* peers have compared a replica with themselves */
@@ -118,90 +118,6 @@ static void happen(struct sim *sim, struct sim_event *event)
     sim_letter_free(&event->letter);
 }
 
-/* Nothing is asked of a life with such a group but that it does nothing wrong. */
-static bool is_doomed(const struct sim *sim)
-{
-    for (int i = 0; i < sim->group_count; i++) {
-        const struct sim_cluster_group *group = &sim->groups[i];
-        bool lost = group->protocol == WIRE_PROTOCOL_CHAIN && group->wiped &&
-                    sim_chain_is_lost(sim, group);
-        if (group->doomed || lost)
-            return true;
-    }
-    return false;
-}
-
-/* Too many of the group were wiped at once: those still wait. */
-static void check_doomed(struct sim *sim)
-{
-    for (int i = 0; i < sim->node_count; i++) {
-        const struct sim_node *node = &sim->nodes[i];
-        if (node->doomed && sim_node_is_admitted(node))
-            sim_fail(sim, "node %d votes afresh, but a majority of its group has forgotten", i);
-    }
-    for (int i = 0; i < sim->group_count; i++) {
-        const struct sim_cluster_group *group = &sim->groups[i];
-        if (group->protocol != WIRE_PROTOCOL_CHAIN || !group->wiped || !sim_chain_is_lost(sim, group))
-            continue;
-        sim->happenings->chains_lost++;
-        if (!sim_chain_is_silent(sim, group))
-            sim_fail(sim, "the chain of %s answers, but nobody holds everything any more",
-                     sim->nodes[group->first_node].name);
-    }
-}
-
-/* Returns true if the group lacks a server that has not joined, and that is not kept down on purpose. */
-static bool is_being_joined(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    for (int i = 0; i < group->plan.seats; i++) {
-        const struct sim_node *node = &sim->nodes[group->first_node + i];
-        if (node->dir.identity.cluster == 0 && node->start_at != WIRE_NEVER)
-            return true;
-    }
-    return false;
-}
-
-static bool has_fetching_replica(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    struct wire_writer figures = {0};
-    struct wire_figure found;
-    for (int i = 0; i < group->plan.seats; i++) {
-        const struct sim_node *node = &sim->nodes[group->first_node + i];
-        if (node->alive)
-            node->roles.checkpointer.ops->figures(node->roles.checkpointer.self, 0, &figures);
-    }
-    bool fetches = wire_figure_find(wire_writer_span(&figures), "fetch.from_replica", &found);
-    wire_writer_free(&figures);
-    return fetches;
-}
-
-/* An election takes two commits. A bid takes three for each of its three windows, each of which may wait for another
- * commit. That counts only where all disks are slow. */
-static wire_time leader_within(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    return SIM_LEADER_WITHIN + (group->protocol == WIRE_PROTOCOL_QUEPAXA ? 18 * sim->weather.commit_min : 0);
-}
-
-/* A replica leads by QuePaxa only once it has decided a slot. No protocol decides one while its majority needs a
- * replica that waits for a snapshot. check_waits() limits that time. */
-void sim_progress_watch(struct sim *sim)
-{
-    for (int i = 0; i < sim->group_count; i++) {
-        struct sim_cluster_group *group = &sim->groups[i];
-        bool chain = group->protocol == WIRE_PROTOCOL_CHAIN;
-        if (group->led_at != 0 || !sim_group_is_in_use(group))
-            continue;
-        if (group->protocol == WIRE_PROTOCOL_QUEPAXA && has_fetching_replica(sim, group))
-            group->fetched_at = sim->now;
-        wire_time since = wire_time_max(wire_time_max(group->joined_at, group->fetched_at), sim->faults_end);
-        if (chain ? sim_chain_has_head(sim, group) : sim_check_has_leader(sim, group))
-            group->led_at = sim->now;
-        else if (!group->doomed && !is_being_joined(sim, group) && sim->now >= since + leader_within(sim, group))
-            sim_fail(sim, "the group of %s has no leader %d s after healing",
-                     sim->nodes[group->first_node].name, (int)(leader_within(sim, group) / WIRE_SECOND));
-    }
-}
-
 /* Until `until`, or until `is_done`, which may be NULL, says so. */
 static void live(struct sim *sim, wire_time until, bool (*is_done)(struct sim *))
 {
@@ -223,46 +139,6 @@ static void live(struct sim *sim, wire_time until, bool (*is_done)(struct sim *)
 void sim_pass(struct sim *sim, wire_time time)
 {
     live(sim, sim->now + time, NULL);
-}
-
-/* Every call is answered and every group is led, or a doomed life has had its time. */
-static bool is_served(struct sim *sim)
-{
-    bool all = sim_clients_done(sim);
-    for (int i = 0; i < sim->group_count; i++)
-        all = all && (sim->groups[i].led_at != 0 || !sim_group_is_in_use(&sim->groups[i]));
-    return all || (is_doomed(sim) && sim->now > sim->faults_end + 8 * WIRE_SECOND);
-}
-
-/* A transaction over partitions holds its locks for several round trips and commits, and all open calls may queue
- * behind each other. That counts only between far replicas, or where all disks are slow. */
-static wire_time answer_within(const struct sim *sim)
-{
-    wire_time calls = 0;
-    for (int i = 0; i < sim->client_count && sim->workload.guarded > 0 && sim->admin.partitions_max > 1; i++)
-        calls += sim->clients[i].pipeline;
-    const struct sim_weather *w = &sim->weather;
-    return SIM_ANSWER_WITHIN + calls * (LOCKED_ROUND_TRIPS * 2 * w->distance + LOCKED_COMMITS * w->commit_min);
-}
-
-/* A life may have more work than fits into its time. So each call is judged by its own wait. */
-static void check_waits(const struct sim *sim)
-{
-    for (int i = 0; i < sim->client_count; i++) {
-        wire_time wait = sim_client_longest_wait(sim, &sim->clients[i], sim->faults_end);
-        if (wait > answer_within(sim))
-            sim_fail(sim, "client %d: a call has waited for %d s since healing", i, (int)(wait / WIRE_SECOND));
-    }
-}
-
-/* Clients begin no more calls, and those under way end. */
-static void finish_calls(struct sim *sim)
-{
-    check_waits(sim);
-    sim_clients_stop(sim);
-    if (!sim_clients_done(sim))
-        live(sim, sim->now + answer_within(sim) + WIRE_SECOND, is_served);
-    check_waits(sim);
 }
 
 static bool has_ended_orders(struct sim *sim)
@@ -330,16 +206,6 @@ void sim_converge(struct sim *sim)
     sim->happenings->chains_whole_again += sim->chain;
 }
 
-/* `status` says healthy, so a new client's calls must be answered. */
-void sim_serve_new_client(struct sim *sim)
-{
-    sim->clients[0].calls_left = NEW_CLIENT_CALLS;
-    sim->clients[0].timeout = 0;
-    sim_client_replace(sim, &sim->clients[0], true);
-    live(sim, sim->now + answer_within(sim), is_served);
-    finish_calls(sim);
-}
-
 /* Meanwhile a monitor runs. */
 static bool has_found_all(struct sim *sim)
 {
@@ -397,8 +263,6 @@ static void spoil_replicas(struct sim *sim)
 /* In some lives the idle cluster gets one more order, or just runs on. */
 static void finish(struct sim *sim)
 {
-    finish_calls(sim);
-    sim_rest_end(sim);
     finish_orders(sim);
     if (sim_chance(sim, 250)) {
         sim_converge(sim);
@@ -470,9 +334,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     }
     sim_lines_lie(sim);
     live(sim, sim->faults_end + 1, NULL);
-    live(sim, sim->deadline, is_served);
-    check_doomed(sim);
-    bool may_finish = !is_doomed(sim);
+    bool may_finish = sim_serve_by_majority(sim);
     if (may_finish)
         finish(sim);
     sim_serial_check(sim, may_finish);

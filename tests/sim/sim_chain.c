@@ -17,25 +17,6 @@ bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *g
     return true;
 }
 
-/* A head, and all members of its chain are in its epoch. */
-bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    const struct sim_node *nodes = &sim->nodes[group->first_node];
-    for (int i = 0; i < group->replica_count; i++) {
-        if (!sim_node_leads(&nodes[i]))
-            continue;
-        const struct wire_chain *view = smr_forwarder_view(nodes[i].roles.proposer);
-        int in = 0;
-        for (int k = 0; k < view->count; k++) {
-            const struct sim_node *member = &nodes[view->members[k].replica];
-            in += member->alive && smr_forwarder_epoch(member->roles.proposer) == view->epoch;
-        }
-        if (in == view->count)
-            return true;
-    }
-    return false;
-}
-
 /* --- disks that were lost ------------------------------------------------------------------------------ */
 
 /* The member that this replica is on the disk it has now, or NULL. */
@@ -52,15 +33,6 @@ bool sim_chain_is_whole_member(const struct sim *sim, const struct sim_node *nod
 {
     const struct wire_chain_member *member = member_of(sim, node);
     return member != NULL && member->whole;
-}
-
-bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    for (int i = 0; i < group->replica_count; i++) {
-        if (sim_chain_is_whole_member(sim, &sim->nodes[group->first_node + i]))
-            return false;
-    }
-    return group->chain.count > 0;
 }
 
 bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group)
@@ -80,19 +52,6 @@ void sim_chain_note_wipe(struct sim *sim, const struct sim_node *node)
     sim->happenings->chain_disks_wiped++;
     sim->happenings->chain_members_wiped += member != NULL && member->whole;
     sim->happenings->chain_joiners_wiped += node->disks > 0 && (member == NULL || !member->whole);
-}
-
-bool sim_chain_is_last(const struct sim *sim, const struct sim_node *node)
-{
-    int serving = 0;
-    for (int i = 0; i < sim->groups[node->group_index].replica_count; i++) {
-        const struct sim_node *other = &sim->nodes[sim->groups[node->group_index].first_node + i];
-        serving += sim_node_is_chain(sim, node) && other != node && other->alive && !other->is_back && !other->dir.damaged &&
-                   !other->dir.base_damaged &&
-                   smr_forwarder_serves(other->roles.proposer,
-                                        sim_clock_now(&other->clock, sim->now));
-    }
-    return sim_node_is_chain(sim, node) && serving == 0;
 }
 
 /* --- the network ---------------------------------------------------------------------------------------- */

@@ -18,19 +18,12 @@ struct smr_out;
 /* --- sim_chain.c ---------------------------------------------------------------------------------- */
 /* Every replica is a member, holds everything and answers reads. */
 bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *group);
-/* There is a head, and all members of its chain are in its epoch. */
-bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *group);
-/* Every member that held everything was wiped since, as the managers' log has it: nothing of such a
- * chain may ever be served again. */
-bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group);
 /* No replica of it answers reads. */
 bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group);
 /* Is its disk to be wiped: how far it has come is counted. */
 void sim_chain_note_wipe(struct sim *sim, const struct sim_node *node);
 /* A member, on the disk it has now, that held everything when a manager heard of it last. */
 bool sim_chain_is_whole_member(const struct sim *sim, const struct sim_node *node);
-/* Of a chain, and perhaps the only member that holds everything. */
-bool sim_chain_is_last(const struct sim *sim, const struct sim_node *node);
 /* Adds what an oracle counted. */
 struct oracle_counters;
 void sim_chain_collect(struct sim_happenings *happenings, const struct oracle_counters *counters);

@@ -100,8 +100,10 @@ void sim_electorates_take(struct sim *sim, struct sim_cluster_group *group,
 /* That node was elected by these promises. */
 void sim_electorates_check_elected(struct sim *sim, const struct sim_node *node,
                                    struct wire_ballot ballot, unsigned promises);
-/* Returns true if each electorate that may come keeps a majority without the node's disk. */
-bool sim_electorates_spare(const struct sim *sim, const struct sim_node *node);
+/* Returns the operator's wish, which the managers may not have yet. */
+uint8_t sim_wish_for(const struct sim *sim, const struct sim_cluster_group *group);
+/* Returns true if some disk of the group has that chosen slot, in its log or its state. */
+bool sim_group_holds(const struct sim *sim, const struct sim_cluster_group *group, wire_slot slot);
 /* Returns true if the group has the voters that the operator wants, and no other seats. */
 bool sim_electorates_are_settled(const struct sim *sim, const struct sim_cluster_group *group);
 
@@ -125,6 +127,8 @@ struct client_status sim_health_status(const struct sim *sim, const struct sim_n
 void sim_health_ask(struct sim *sim);
 /* Likewise, and orders the node to verify its saved pairs. */
 void sim_health_verify(struct sim *sim, struct sim_node *node);
+/* Returns what `status` sees now. The caller frees it. */
+struct picture *sim_health_picture(struct sim *sim);
 /* Returns NULL if `status` would call the cluster healthy. Else asks for proof, and returns the
  * reason, which is good until the next call. */
 const char *sim_health_trouble(struct sim *sim);

@@ -15,8 +15,6 @@ void sim_damage_record(struct sim *sim, struct sim_node *node)
     if (sim_node_runs(node) || sim->damaged || !sim_wipe_may(sim, node) ||
         node->dir.log.ops->load(node->dir.log.self, &state, &highest) != WIRE_OK || highest == 0)
         return;
-    if (state.electorate.before == 1 && node->replica == 0)
-        return; /* every election still needs this one voter's log */
     /* Checkpoints have often cut all slots but the last few. */
     wire_slot slot = highest - sim_below(sim, highest > 8 && sim_chance(sim, 500) ? 8 : highest);
     if (node->dir.log.ops->read(node->dir.log.self, slot, &entry) != WIRE_OK)

@@ -47,18 +47,6 @@ void sim_disk_replace(struct sim *sim, struct sim_node *node, bool may_return)
     node->dir = sim_directory_new(host);
 }
 
-/* Managers rightly grow by an old disk that no newer one has displaced. Such a disk is lost in the
- * end, and a group of three can lose only one. */
-static bool could_cost_majority(const struct sim *sim, const struct sim_node *node)
-{
-    const struct sim_cluster_group *group = &sim->groups[node->group_index];
-    bool is_second = false;
-    for (int i = 0; i < group->replica_count; i++)
-        is_second |= sim->nodes[group->first_node + i].is_back;
-    return is_second && node->group == WIRE_GROUP_MANAGERS &&
-           node->replica >= group->plan.electorate.voters && !sim_node_is_admitted(node);
-}
-
 bool sim_disk_is_to_return(struct sim *sim, const struct sim_node *node)
 {
     if (node->is_back)
@@ -67,7 +55,7 @@ bool sim_disk_is_to_return(struct sim *sim, const struct sim_node *node)
         return false; /* there it would be the rescue */
     return node->kept.log.ops != NULL && sim->now < sim->faults_end &&
            node->dir.identity.start > 0 && node->dir.identity.cluster != 0 &&
-           sim_chance(sim, RETURNING) && !could_cost_majority(sim, node);
+           sim_chance(sim, RETURNING);
 }
 
 void sim_disk_exchange(struct sim *sim, struct sim_node *node)

@@ -23,8 +23,7 @@ int sim_voters(const struct sim *sim, const struct sim_cluster_group *group, uin
     return group->voters[number];
 }
 
-/* The operator's wish, which the managers may not have yet. */
-static uint8_t wish_for(const struct sim *sim, const struct sim_cluster_group *group)
+uint8_t sim_wish_for(const struct sim *sim, const struct sim_cluster_group *group)
 {
     return group->group == WIRE_GROUP_MANAGERS ? sim->admin.wished_managers : sim->admin.replicas;
 }
@@ -68,6 +67,15 @@ static bool holds(const struct sim_node *node, wire_slot slot, uint64_t checksum
     bool same = wire_batch_checksum(buf_span(entry.batch)) == checksum;
     buf_unref(&entry.batch);
     return same;
+}
+
+bool sim_group_holds(const struct sim *sim, const struct sim_cluster_group *group, wire_slot slot)
+{
+    for (int i = 0; i < group->replica_count; i++) {
+        if (holds(&sim->nodes[group->first_node + i], slot, group->agreement.chosen[slot]))
+            return true;
+    }
+    return false;
 }
 
 static void check_settled(struct sim *sim, const struct sim_cluster_group *group,
@@ -166,36 +174,7 @@ void sim_electorates_take(struct sim *sim, struct sim_cluster_group *group,
 bool sim_electorates_are_settled(const struct sim *sim, const struct sim_cluster_group *group)
 {
     const struct wire_plan *plan = &group->plan;
-    uint8_t wish = wish_for(sim, group);
+    uint8_t wish = sim_wish_for(sim, group);
     return plan->electorate.voters == wish && plan->electorate.before == 0 && plan->seats == wish &&
            plan->wish == wish;
-}
-
-/* --- lost disks ------------------------------------------------------------------------------- */
-
-static bool has_majority_without(const struct sim *sim, const struct sim_node *node, int voters)
-{
-    const struct sim_node *first = &sim->nodes[sim->groups[node->group_index].first_node];
-    unsigned sound = 0;
-    for (int i = 0; i < voters; i++) {
-        const struct sim_node *other = &first[i];
-        sound |= (unsigned)(other != node && !other->is_back && !other->dir.damaged &&
-                            !other->dir.base_damaged && sim_node_is_admitted(other))
-                 << i;
-    }
-    return node->replica >= voters || is_majority(sound, voters);
-}
-
-bool sim_electorates_spare(const struct sim *sim, const struct sim_node *node)
-{
-    const struct wire_plan *plan = &sim->groups[node->group_index].plan;
-    const uint8_t sizes[] = {plan->electorate.voters, plan->electorate.before, plan->wish,
-                             wish_for(sim, &sim->groups[node->group_index])};
-    bool spare = sim_node_is_in_use(sim, node) && node->dir.identity.birth.generation != 0 &&
-                 (!sim_node_is_managed(sim, node) ||
-                  birth_equal(node->registered, node->dir.identity.birth));
-    bool is_fixed_chain = sim_node_is_chain(sim, node) && !sim->admin.changes_replicas;
-    for (size_t i = 0; i < sizeof sizes && !is_fixed_chain; i++)
-        spare = spare && has_majority_without(sim, node, sizes[i]);
-    return spare;
 }

@@ -43,7 +43,7 @@
  *                                                                          chaos pause; torment
  *     slow replica                   slow_replica; sim_slow              cluster slow; chaos slow
  *     late start                     workload.absent                     restarts: cluster failover
- *     some that never return         workload.bare_majority; sim_rest    cluster outage
+ *     some that never return         workload.bare_majority; sim_progress cluster outage
  *     clock drift                    weather.drift                       -
  *     clock leaps ahead              clock_jump: see there               -
  *     clock goes back                none: CLOCK_BOOTTIME does not       -
@@ -66,6 +66,7 @@
 #include "tests/sim/sim_features.h"
 #include "tests/sim/sim_fill.h"
 #include "tests/sim/sim_prefer.h"
+#include "tests/sim/sim_progress.h"
 
 #include <inttypes.h>
 
@@ -86,7 +87,7 @@ enum {
     FAULT_REPLAY,  /* an old message comes again */
     FAULT_HEAL,    /* the end of all faults */
     FAULT_DOOM,    /* more disks than may be are wiped at once */
-    FAULT_WATCH,   /* after it: has every group a leader? */
+    FAULT_WATCH,   /* after it: time passes, even if no process runs */
     FAULT_SLOW,    /* does a group route around its slow machine, or its cut link */
     FAULT_SCENE,   /* is the next step of a scene due */
 };
@@ -674,7 +675,6 @@ void sim_faults_begin(struct sim *sim)
         sim->faults_end = 12 * WIRE_SECOND;
     if (sim->admin.replaces_all || sim->weather.cut_only)
         sim->faults_end = 30 * WIRE_SECOND;
-    sim->deadline = sim->faults_end + 40 * WIRE_SECOND;
     schedule_fault(sim, sim->faults_end, FAULT_HEAL, -1);
     if (sim->weather.kinds != 0)
         schedule_fault(sim, sim_only_fault != NULL ? 3 * WIRE_SECOND : up_to(sim, sim->weather.fault_gap), FAULT_STRIKE,
@@ -692,7 +692,7 @@ void sim_faults_begin(struct sim *sim)
 
 static void heal_node(struct sim *sim, struct sim_node *node)
 {
-    node->slow_disk_until = node->slow_until = node->stalled_until = 0;
+    node->slow_disk_until = node->slow_until = node->stalled_until = node->applier_slow_until = 0;
     node->crash_countdown = 0;
     node->sync_fails = false;
     sim_node_set_full(sim, node, false, false);
@@ -714,10 +714,10 @@ static void heal(struct sim *sim)
     calm(sim);
     memset(sim->clogged_until, 0, sizeof sim->clogged_until);
     w->loss = w->duplication = w->corruption = w->forgery = w->inproc_loss = 0;
-    w->replay = w->straggle = w->stall = 0;
+    w->replay = w->straggle = w->stall = w->buffering = 0;
     w->delay_max = 300;
     w->commit_max = 1000;
-    sim_rest_begin(sim);
+    sim_minority_draw(sim);
     for (int i = 0; i < sim->node_count; i++)
         heal_node(sim, &sim->nodes[i]);
     schedule_fault(sim, 0, FAULT_WATCH, -1);
@@ -725,6 +725,10 @@ static void heal(struct sim *sim)
 
 void sim_fault_event(struct sim *sim, const struct sim_event *event)
 {
+    bool ends_with_faults = event->fault == FAULT_FETCHER || event->fault == FAULT_CALM || event->fault == FAULT_PAUSE ||
+                            event->fault == FAULT_CUT_OFF || event->fault == FAULT_REPLAY || event->fault == FAULT_DOOM;
+    if (ends_with_faults && sim->now >= sim->faults_end)
+        return;
     switch (event->fault) {
     case FAULT_STRIKE:
         strike(sim);
@@ -764,14 +768,11 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         watch_ending(sim, &sim->nodes[event->node]);
         break;
     case FAULT_REPLAY:
-        if (sim->now >= sim->faults_end)
-            break;
         sim_network_replay(sim);
         schedule_fault(sim, up_to(sim, sim->weather.replay_gap), FAULT_REPLAY, -1);
         break;
     case FAULT_DOOM:
-        if (sim->now < sim->faults_end)
-            sim_wipe_too_many(sim, any_group(sim));
+        sim_wipe_too_many(sim, any_group(sim));
         break;
     case FAULT_HEAL:
         heal(sim);
@@ -784,7 +785,6 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         sim_scene_look(sim);
         break;
     default:
-        sim_progress_watch(sim);
         schedule_fault(sim, 50 * WIRE_MS, FAULT_WATCH, -1);
         break;
     }

@@ -8,7 +8,7 @@
 struct sim_selection sim_selection;
 
 enum { DENSE = 700 }; /* a dense life has each feature at least so often, per thousand */
-enum { CHAIN = 1 << WIRE_PROTOCOL_CHAIN, QUEPAXA = 1 << WIRE_PROTOCOL_QUEPAXA };
+enum { QUEPAXA = 1 << WIRE_PROTOCOL_QUEPAXA };
 enum { ALL_PROTOCOLS = (1 << WIRE_PROTOCOLS) - 1 };
 
 /* A feature is a field of struct sim that is zero without it, or else the kind of fault that has its
@@ -121,8 +121,7 @@ static const struct feature features[] = {
     {"hunted_leaders", "new leaders of QuePaxa stand still at once", AT(weather.hunts_leaders), 200,
      ON, .unfit = ~QUEPAXA},
     FIELD("late_start", workload.absent, 40, ON, "a replica starts only when faults end"),
-    {"bare_majority", "only a majority goes on when faults end", AT(workload.bare_majority), 200,
-     ON, .unfit = CHAIN},
+    FIELD("bare_majority", workload.bare_majority, 900, ON, "at first only a majority is healed"),
     FIELD("amid_join", weather.amid_join, 200, FROM_TO(1, 50), "servers crash while they start"),
     FIELD("loss", weather.loss, 750, FROM_TO(1, 180), "messages are lost"),
     FIELD("duplication", weather.duplication, 750, FROM_TO(1, 300), "messages arrive twice"),

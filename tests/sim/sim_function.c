@@ -135,6 +135,8 @@ static enum tx_status end_run(struct sim *sim, struct sim_client *client,
         sim_fail(sim, "client %d: a function that only reads runs again and again", client->index);
     sim->happenings->functions_rerun += goes_on;
     sim->happenings->functions_ended += outcome == CLIENT_OK;
+    if (outcome == CLIENT_OK)
+        sim->served_at = sim->now;
     self->stage = goes_on ? BEGINS : ENDS;
     return goes_on ? tx_begin(self->tx, time_at(sim, client)) : tx_end(self->tx);
 }

@@ -75,13 +75,18 @@ struct sim_happenings {
     X(groups_put_back)                                                                             \
     X(disks_resumed)                                                                               \
     X(states_overruled)                                                                            \
-    X(replicas_stranded)                                                                           \
     X(disks_cloned)                                                                                \
     X(states_diverged)                                                                             \
     X(large_conflicts)                                                                             \
     X(wiped_half_reborn)                                                                           \
     X(damaged_states)                                                                              \
     X(crashed_half_reborn)                                                                         \
+    X(stops_for_managers) /* known stops (sim_stops.c): all managers are lost, ... */              \
+    X(stops_for_disks)    /* ... too many disks are lost, ... */                                   \
+    X(stops_for_member)   /* ... a chain's last member is away, ... */                             \
+    X(stops_for_upgrade)  /* ... a replica's version is unknown */                                 \
+    X(lost_disks_found)   /* groups that went on when their lost disks were put back */            \
+    X(salvages)           /* lives that only a salvage could continue */                           \
     X(doomed_groups)                                                                               \
     /* clocks */                                                                                   \
     X(drifting_clocks)                                                                             \

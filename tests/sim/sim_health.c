@@ -50,37 +50,47 @@ static const char *why_unready(const struct sim_node *node)
     return why;
 }
 
-const char *sim_health_trouble(struct sim *sim)
+struct picture *sim_health_picture(struct sim *sim)
 {
-    static char reason[PICTURE_REASON_BYTES];
     const struct wire_map *map = &sim->shape.map;
+    const uint8_t seats = sim->groups[0].plan.seats;
     const char *addresses[SIM_NODES_MAX];
     struct client_status answers[SIM_NODES_MAX] = {0};
     const struct picture_plan plan = {.addresses = addresses,
-                                      .manager_count = sim->groups[0].plan.seats,
-                                      .server_count = map->server_count,
-                                      .server_rf = map->server_rf,
+                                      .manager_count = sim_has_managers(sim) ? seats : 0,
+                                      .server_count =
+                                          sim_has_managers(sim) ? map->server_count : seats,
+                                      .server_rf = sim_has_managers(sim) ? map->server_rf : seats,
                                       .cluster = map->cluster};
     size_t count = 0;
-    for (wire_replica i = 0; i < plan.manager_count; i++)
+    for (wire_replica i = 0; i < seats; i++)
         addresses[count++] = sim_listed_address(sim, WIRE_GROUP_MANAGERS, i);
     for (uint32_t i = 0; i < map->server_count; i++)
         addresses[count++] = map->servers[i].address;
-    for (size_t i = 0; i < count; i++)
-        answers[i] = sim_health_status(sim, sim_node_at(sim, sim_host_of(addresses[i])));
+    for (size_t i = 0; i < count; i++) {
+        const struct sim_node *node = sim_node_at(sim, sim_host_of(addresses[i]));
+        answers[i] = sim_health_status(sim, node != NULL && node->is_unhealed ? NULL : node);
+    }
     struct picture *picture = picture_new(&plan, answers);
+    for (size_t i = 0; i < count; i++)
+        wire_writer_free(&answers[i].figures);
+    return picture;
+}
+
+const char *sim_health_trouble(struct sim *sim)
+{
+    static char reason[PICTURE_REASON_BYTES];
+    struct picture *picture = sim_health_picture(sim);
     bool is_healthy = picture->healthy;
     snprintf(reason, sizeof reason, "%s", picture->reason);
     picture_free(&picture);
-    for (size_t i = 0; i < count && is_healthy; i++) {
-        const struct sim_node *node = sim_node_at(sim, sim_host_of(addresses[i]));
-        const char *why = node == NULL ? NULL : why_unready(node);
+    for (int i = 0; i < sim->node_count && is_healthy; i++) {
+        const struct sim_node *node = &sim->nodes[i];
+        const char *why = node->alive && sim_node_is_in_use(sim, node) ? why_unready(node) : NULL;
         is_healthy = why == NULL;
         if (!is_healthy)
             snprintf(reason, sizeof reason, "%s is not ready: %s", node->name, why);
     }
-    for (size_t i = 0; i < count; i++)
-        wire_writer_free(&answers[i].figures);
     if (!is_healthy)
         sim_health_ask(sim);
     return is_healthy ? NULL : reason;

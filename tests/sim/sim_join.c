@@ -284,7 +284,6 @@ static const char *begin_task(struct sim_join *self)
         break;
     case JOIN_PUT_IDENTITY:
         directory->identity = joiner->identity;
-        self->sim->groups[self->node->group_index].joined_at = self->sim->now;
         break;
     case JOIN_REFUSE:
         sim_node_say(self->sim, self->node, joiner->refusal);

@@ -1,15 +1,11 @@
 /* The operator and the managers' own group: it orders other numbers of managers, and it rebuilds
- * them from the servers after all their disks are lost. If the rebuild is refused to the end, the
- * life is doomed: nothing is asked of it but that it does nothing wrong. */
+ * them from the servers after all their disks are lost. */
 #include "manager/rebuild.h"
-#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_features.h"
 #include "wire/base/figures.h"
 
 enum { MANAGERS_MAX = 5 };
-
-#define REBUILD_WITHIN                                                                             \
-    (5 * WIRE_SECOND) /* after faults end; later the clients' waits would count */
 
 uint8_t sim_managers_max(const struct sim *sim)
 {
@@ -18,19 +14,6 @@ uint8_t sim_managers_max(const struct sim *sim)
 
 /* --- other numbers ---------------------------------------------------------------------------- */
 
-/* As is_safe_to_wish of sim_operator.c. */
-static bool is_safe_to_wish(const struct sim *sim, uint8_t count)
-{
-    for (int i = 0; i < count; i++) {
-        const struct sim_node *node = &sim->nodes[i];
-        bool is_lost = node->is_back || (node->disks > 0 && !sim_node_is_admitted(node));
-        bool is_hurt = node->dir.damaged || node->dir.base_damaged;
-        if (sim_node_is_in_use(sim, node) && (is_lost || (count == 1 && is_hurt)))
-            return false;
-    }
-    return true;
-}
-
 static void wish(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
@@ -38,7 +21,7 @@ static void wish(struct sim *sim)
     uint8_t count = (uint8_t)(1 + 2 * sim_below(sim, MANAGERS_MAX / 2 + 1));
     if (group->plan.wish != self->wished_managers || count == self->wished_managers ||
         !sim_chance(sim, sim_electorates_are_settled(sim, group) ? 100 : 15) ||
-        !is_safe_to_wish(sim, count))
+        !sim_survives(sim, group, (struct sim_risk){.wish = count}))
         return;
     sim_note(sim, "---- ******** the operator wishes %u managers", count);
     sim_features_note("managers");
@@ -64,23 +47,37 @@ static void order(struct sim *sim)
 
 /* --- lost managers ---------------------------------------------------------------------------- */
 
-static void set_doomed(struct sim *sim, bool is_doomed)
+static void set_lost(struct sim *sim, bool are_lost)
 {
-    sim->admin.has_lost_managers = sim->groups[0].is_forgotten = is_doomed;
-    for (int i = 0; i < sim->group_count; i++) {
-        sim->groups[i].doomed = is_doomed;
-        sim->groups[i].joined_at = sim->now;
+    sim->admin.has_lost_managers = sim->groups[0].is_forgotten = sim->groups[0].doomed = are_lost;
+    sim->served_at = sim->now;
+}
+
+/* Returns true if a majority of each partition can serve without managers. */
+static bool have_joined(const struct sim *sim)
+{
+    bool have = true;
+    for (int i = 1; i < sim->group_count; i++) {
+        const struct sim_cluster_group *group = &sim->groups[i];
+        struct sim_risk risk = {0};
+        for (int k = 0; k < group->replica_count; k++)
+            risk.lost |= (unsigned)(sim->nodes[group->first_node + k].dir.topology.size == 0) << k;
+        have &= !sim_group_is_in_use(group) || sim_survives(sim, group, risk);
     }
+    return have;
+}
+
+bool sim_managers_can_be_rebuilt(const struct sim *sim)
+{
+    return !sim->chain && sim->shape.orders == 0 && have_joined(sim);
 }
 
 static void lose(struct sim *sim)
 {
-    for (int i = 0; i < sim->group_count; i++) {
-        if (sim->groups[i].doomed)
-            return;
-    }
+    if (sim->groups[0].doomed || !(have_joined(sim) || sim_chance(sim, 100)))
+        return;
     sim->admin.loses_managers = false;
-    set_doomed(sim, true);
+    set_lost(sim, true);
     for (int i = 0; i < sim->groups[0].replica_count; i++)
         sim_machine_switch_off(sim, &sim->nodes[i], "is lost, like all managers");
 }
@@ -144,7 +141,7 @@ static void begin_anew(struct sim *sim, struct rebuild_output *out)
     sim->shape = out->shape;
     sim->opening = out->command;
     *out = (struct rebuild_output){0};
-    set_doomed(sim, false);
+    set_lost(sim, false);
 }
 
 /* Returns true if the lost managers logged an order or a step that no server has heard of. That is
@@ -225,7 +222,7 @@ void sim_managers_look(struct sim *sim)
     struct sim_operator *self = &sim->admin;
     bool is_healed = sim->now >= sim->faults_end;
     if (self->has_lost_managers) {
-        if (sim->now < sim->faults_end + REBUILD_WITHIN && sim_chance(sim, 300))
+        if (sim_chance(sim, 300))
             try_to_rebuild(sim);
         return;
     }

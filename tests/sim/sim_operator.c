@@ -1,4 +1,4 @@
-#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_features.h"
 
 #define LOOK_MAX (100 * WIRE_MS) /* between two looks */
@@ -135,16 +135,11 @@ void sim_operator_notice(struct sim *sim, struct sim_cluster_group *group)
 
 /* --- wishes ----------------------------------------------------------------------------------- */
 
-/* A leader's BEGIN may come very late, and make voters of disks that were lost since. And an only
- * voter has no peer to repair it. */
 static bool is_safe_to_wish(const struct sim *sim, uint8_t replicas)
 {
-    for (int i = sim->groups[1].first_node; i < sim->node_count; i++) {
-        const struct sim_node *node = &sim->nodes[i];
-        bool is_lost = node->is_back || (node->disks > 0 && node->dir.identity.cluster == 0);
-        bool is_hurt = node->dir.damaged || node->dir.base_damaged;
-        if (sim_node_is_in_use(sim, node) && node->replica < replicas &&
-            (is_lost || (replicas == 1 && is_hurt)))
+    for (int i = 1; i < sim->group_count; i++) {
+        if (sim_group_is_in_use(&sim->groups[i]) &&
+            !sim_survives(sim, &sim->groups[i], (struct sim_risk){.wish = replicas}))
             return false;
     }
     return true;

@@ -5,7 +5,6 @@
 #include "smr/applier/applier.h"
 #include "smr/keeper/keeper.h"
 #include "tests/sim/sim_cluster.h"
-#include "wire/base/figures.h"
 
 #define WITNESSED_WITHIN (3 * WIRE_SECOND) /* peers have compared a replica with themselves */
 #define GAP_MAX (4 * WIRE_SECOND)          /* between two disks that go back */
@@ -162,29 +161,6 @@ void sim_repair_put_back_many(struct sim *sim)
 
 /* --- a wrong state that spreads --------------------------------------------------------------- */
 
-static bool is_stranded(const struct sim *sim, const struct sim_node *node)
-{
-    struct client_status status = sim_health_status(sim, node->alive ? node : NULL);
-    struct wire_figure figure;
-    bool is = wire_figure_find(wire_writer_span(&status.figures), "acceptor.is_stranded", &figure);
-    wire_writer_free(&status.figures);
-    return is;
-}
-
-/* The right replica has kept its state, but cannot catch up. So the operator keeps the wrong one,
- * whose state is the true one from then on. */
-static void give_in(struct sim *sim, const struct target *target)
-{
-    struct sim_node *wrong = target->nodes[target->count / 2];
-    sim->happenings->replicas_stranded++;
-    for (int i = 0; i < target->count; i++)
-        target->nodes[i]->is_suspect = true;
-    wrong->diverges = wrong->is_suspect = false;
-    memset(target->group->agreement.digests, 0, SIM_SLOTS_MAX * sizeof(uint64_t));
-    sim_check_applied(sim, wrong);
-    keep(sim, target, wrong);
-}
-
 /* The first replicas stay right. The next one goes wrong, and the rest lose their states. Together
  * those are a majority. */
 void sim_repair_spread_wrong_state(struct sim *sim)
@@ -230,14 +206,7 @@ void sim_repair_spread_wrong_state(struct sim *sim)
         sim_node_start(sim, target.nodes[i]);
     sim_health_ask(sim);
     sim_pass(sim, SETTLED_WITHIN);
-    for (int i = 1; i < right; i++)
-        target.nodes[i]->is_suspect = true; /* the operator may overrule those that are stranded */
-    bool was_stranded = is_stranded(sim, target.nodes[0]);
-    if (!was_stranded)
-        keep(sim, &target, target.nodes[0]);
-    /* A short log may be cut before the kept replica has found that the others now agree with it. */
-    if (is_stranded(sim, target.nodes[0]) && (was_stranded || sim->weather.has_small_limits))
-        give_in(sim, &target);
+    keep(sim, &target, target.nodes[0]);
     sim_converge(sim);
     for (int i = 0; i < target.count; i++) {
         target.nodes[i]->diverges = target.nodes[i]->is_suspect = false;

@@ -1,6 +1,6 @@
 /* Disks that are lost: of which replica, when nobody misses it and when everybody does, and what its process
  * finds when it starts again. */
-#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_progress.h"
 
 #include "wire/log/batch.h"
 
@@ -47,11 +47,12 @@ void sim_wipe(struct sim *sim, struct sim_node *node, bool damaged)
              damaged ? "has lost what it promised" : "is empty");
 }
 
-/* A replica whose old disk is back counts for nobody. */
 bool sim_wipe_may(const struct sim *sim, const struct sim_node *node)
 {
-    return !sim->groups[node->group_index].doomed && !node->is_back && sim_electorates_spare(sim, node) &&
-           !sim_chain_is_last(sim, node);
+    const struct wire_birth disk = node->dir.identity.birth;
+    bool has_disk = sim_node_is_in_use(sim, node) && !node->is_back && disk.generation != 0 &&
+                    (!sim_node_is_managed(sim, node) || birth_equal(node->registered, disk));
+    return has_disk && sim_survives(sim, &sim->groups[node->group_index], (struct sim_risk){.lost = 1U << node->replica});
 }
 
 bool sim_wipe_is_half_done(const struct sim *sim, const struct sim_node *node)
@@ -80,8 +81,9 @@ static void doom_chain(struct sim *sim, struct sim_cluster_group *group)
         sim_fault_crash(sim, node, "crashes, and so do all that hold everything");
         if (node->is_back)
             sim_disk_exchange(sim, node);
+        sim_directory_free(&node->kept);
         sim_wipe(sim, node, false);
-        node->doomed = group->replica_count == 1;
+        node->doomed = true;
     }
 }
 
@@ -108,7 +110,60 @@ void sim_wipe_too_many(struct sim *sim, struct sim_cluster_group *group)
         struct sim_node *node =
             &sim->nodes[group->first_node + (first + i) % group->replica_count];
         sim_fault_crash(sim, node, "crashes, and so do too many");
+        sim_directory_free(&node->kept);
         sim_wipe(sim, node, false);
         node->doomed = true;
     }
+}
+
+/* The managers may remove a chain's other members just as one loses its disk. */
+bool sim_group_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    bool has_whole = group->chain.count == 0 || group->stage == WIRE_STAGE_ABSENT;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        has_whole |= sim_chain_is_whole_member(sim, node) && !node->dir.base_damaged;
+    }
+    return group->doomed || !has_whole;
+}
+
+void sim_wipe_check_stopped(struct sim *sim, const struct sim_cluster_group *group)
+{
+    const struct sim_node *nodes = &sim->nodes[group->first_node];
+    if (group->protocol == WIRE_PROTOCOL_CHAIN && group->replica_count > 1) {
+        sim->happenings->chains_lost++;
+        if (!sim_chain_is_silent(sim, group))
+            sim_fail(sim, "the chain of %s answers, but nobody holds everything any more", nodes->name);
+        return;
+    }
+    for (int i = 0; i < group->replica_count; i++) {
+        if (nodes[i].doomed && sim_node_is_admitted(&nodes[i]))
+            sim_fail(sim, "%s votes afresh, but a majority of its group has forgotten", nodes[i].name);
+    }
+}
+
+static bool has_valid_disk(const struct sim *sim, const struct sim_node *node)
+{
+    return node->kept.log.ops != NULL && sim_has_managers(sim) &&
+           (node->group == WIRE_GROUP_MANAGERS || birth_equal(node->registered, node->kept.identity.birth));
+}
+
+bool sim_wipe_undo(struct sim *sim, struct sim_cluster_group *group)
+{
+    struct sim_node *nodes = &sim->nodes[group->first_node];
+    bool can = group->doomed;
+    for (int i = 0; i < group->replica_count; i++)
+        can &= !nodes[i].doomed || has_valid_disk(sim, &nodes[i]);
+    for (int i = 0; i < group->replica_count && can; i++) {
+        if (!nodes[i].doomed)
+            continue;
+        sim_machine_switch_off(sim, &nodes[i], "is switched off: its lost disk was found");
+        sim_disk_exchange(sim, &nodes[i]);
+        sim_directory_free(&nodes[i].kept);
+        nodes[i].is_back = nodes[i].doomed = false;
+        nodes[i].start_at = 0;
+    }
+    sim->happenings->lost_disks_found += can;
+    group->doomed &= !can;
+    return can;
 }
