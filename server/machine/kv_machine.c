@@ -394,22 +394,6 @@ static uint64_t subject_of(const struct wire_kv_call *call)
     return hash == SMR_SUBJECT_ALL ? hash + 1 : hash;
 }
 
-/* A part that gives so many values a TTL may be too large for a partition without LARGE_PARTS. Such a TRY waits for room.
- * A range may add a lock for each of its keys. */
-static uint64_t wanted_features(const struct wire_kv_call *call, const struct wire_check *part)
-{
-    size_t bytes = WIRE_COMMAND_BYTES_MAX;
-    if (call->op == WIRE_KV_CHECK && wire_check_is_renewal(part))
-        return WIRE_FEATURE_RENEWALS;
-    if (call->has_reservation)
-        return WIRE_FEATURE_HOT_KEYS;
-    for (size_t i = 0; call->op == WIRE_KV_TRY && i < part->effect_count; i++)
-        bytes += part->effects[i].kind == WIRE_EFFECT_LIVE ? WIRE_VALUE_BYTES_MAX : 0;
-    if (call->op == WIRE_KV_TRY && call->needs_ranges)
-        bytes += WIRE_RANGE_KEYS_MAX * (WIRE_KEY_BYTES_MAX + 16) + WIRE_RESULT_BYTES_MAX;
-    return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;
-}
-
 static struct smr_traits kv_describe(struct span body)
 {
     struct wire_kv_call call;
@@ -422,7 +406,6 @@ static struct smr_traits kv_describe(struct span body)
                                .operation = call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op,
                                .right = wire_right_of_kv(body),
                                .needs = wire_kv_needs(body) | (call.needs_ranges ? WIRE_FEATURE_RANGES : 0),
-                               .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
                                .value_bytes = kv_value_bytes(&call, &check, kv_copied_bytes(copies)),
                                .frees_room = kv_frees_room(&call, &check),

@@ -93,11 +93,9 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
     const struct wire_message *m = request->message;
     bool pauses = m->request.kind == WIRE_CALL_PAUSE || m->request.kind == WIRE_CALL_RESUME;
     uint64_t needs = pauses ? WIRE_FEATURE_BACKUP : request->traits.needs;
-    needs |= smr_quest_want(&self->quest, now, request->traits.wants, out);
-    if (wire_gap_of(m->request.lowest) != 0 && (self->quest.used & WIRE_FEATURE_HOT_KEYS) == 0) {
-        smr_quest_want(&self->quest, now, self->machine->features & WIRE_FEATURE_HOT_KEYS, out);
+    if (wire_gap_of(m->request.lowest) != 0 &&
+        !smr_quest_uses(&self->quest, now, WIRE_FEATURE_HOT_KEYS, out))
         return WIRE_STATUS_MALFORMED; /* the client sends it again after its predecessor */
-    }
     bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
     enum wire_status status = is_order ? smr_quest_judge_order(&self->quest, now, needs, out)
                                        : smr_quest_judge(&self->quest, now, needs, out);

@@ -2,7 +2,6 @@
  * that owner the applier's RESULT or the proposer's REFUSED. */
 #include "smr/api/api_state.h"
 
-#include "wire/log/feature.h"
 
 /* --- tags ------------------------------------------------------------------------------------- */
 
@@ -171,8 +170,6 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
         api_count_pause(self, now, m);
     }
     take_answer(self, m->result.given, out);
-    if (m->result.wants_trim)
-        smr_quest_judge(&self->quest, now, WIRE_FEATURE_TRIM, out);
     dispatch(self, now, &result, out);
 }
 

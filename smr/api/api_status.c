@@ -53,6 +53,7 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     api_queue_figures(self, now, out);
     wire_figure_number(out, "api.allow_admin", self->allow_admin);
     wire_figure_number(out, "api.features_known", self->machine->features);
+    wire_figure_number(out, "api.features_offered", self->quest.offered);
     if (self->leading)
         wire_figure_number(out, "api.leading_ms",
                            (uint64_t)((now - self->leading_since) / WIRE_MS));

@@ -12,7 +12,7 @@ void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
     *self = (struct smr_quest){
         .self = *api,
         .replica_count = config->replica_count,
-        .known = known,
+        .offered = known & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES,
         /* No older program runs QuePaxa, so none has founded such a group. */
         .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
 }
@@ -28,13 +28,12 @@ static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)
 
 /* --- ordering a USE --- */
 
-/* Returns the features that the leader puts in use although no call needs them. */
 static uint64_t missing(const struct smr_quest *self)
 {
-    uint64_t goal = self->is_founding ? WIRE_FEATURES_FOUNDED : WIRE_FEATURES_FORMAT_6;
-    return goal & self->known & ~self->used;
+    return self->offered & ~self->used;
 }
 
+/* Returns the features that calls wait for. */
 static uint64_t demanded(const struct smr_quest *self, wire_time now)
 {
     return now - self->wanted_since < RECENT ? self->wanted & ~self->used : 0;
@@ -52,7 +51,7 @@ static bool has_answered(const struct smr_quest *self, wire_time now, wire_repli
 /* A founding does not wait for replicas that have not answered. */
 static uint64_t agreed(const struct smr_quest *self, wire_time now)
 {
-    uint64_t known = self->known;
+    uint64_t known = self->offered;
     for (wire_replica i = 0; i < self->replica_count; i++) {
         if (has_answered(self, now, i) || !self->is_founding)
             known &= self->answers[i].known;
@@ -97,7 +96,7 @@ static void submit_use(const struct smr_quest *self, wire_time now, uint64_t fea
     wire_writer_free(&entry);
 }
 
-/* The group may be new. A USE of fewer features would then end its founding before it began. */
+/* The group has most likely enabled its features at its founding, and needs no second USE. */
 static bool awaits_applier(const struct smr_quest *self)
 {
     return self->knows_founder && self->used == 0 && !self->is_founding;
@@ -105,7 +104,7 @@ static bool awaits_applier(const struct smr_quest *self)
 
 static void order(struct smr_quest *self, wire_time now, struct smr_out *out)
 {
-    uint64_t features = (missing(self) | demanded(self, now)) & agreed(self, now);
+    uint64_t features = missing(self) & agreed(self, now);
     wire_time pause = demanded(self, now) != 0 ? SMR_QUEST_AGAIN : SMR_QUEST_PATIENCE / 2;
     bool is_due = self->ordered == 0 || now - self->ordered >= pause;
     if (!self->leads || features == 0 || !is_due || awaits_applier(self) || !can_commit(self, now))
@@ -217,15 +216,11 @@ static void demand(struct smr_quest *self, wire_time now, uint64_t needs, struct
     ask(self, now, out);
 }
 
-uint64_t smr_quest_want(struct smr_quest *self, wire_time now, uint64_t wants, struct smr_out *out)
+bool smr_quest_uses(struct smr_quest *self, wire_time now, uint64_t feature, struct smr_out *out)
 {
-    if ((wants & ~self->used) == 0)
-        return 0;
-    demand(self, now, wants, out);
-    uint64_t coming = wants & self->known;
-    for (wire_replica i = 0; i < self->replica_count; i++)
-        coming &= i == self->self.replica ? self->known : self->answers[i].known;
-    return coming;
+    if ((self->used & feature) == 0)
+        ask(self, now, out);
+    return (self->used & feature) != 0;
 }
 
 enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,

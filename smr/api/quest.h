@@ -3,19 +3,14 @@
  *
  * The own acceptor reports what each replica's program knows (smr/keeper/programs.c). The API
  * remembers each replica's last answer, also while it does not lead, so the replicas need not be up
- * at the same time. The leader orders a USE in three cases:
+ * at the same time. The leader orders one USE of all features that all replicas offer, as soon as
+ * all have answered. An answer may be out of date, and a USE that too few replicas take would stop
+ * the group. So the replicas that commit it must have answered recently.
  *
- *   founding   The group uses no feature yet, and is new: the leader found the log empty, or it or a
- *              peer is a founder (smr_config.is_founder), so it finishes what a lost first leader
- *              began. It orders all features that the replicas which have answered know, as soon as
- *              these can commit the USE. An older program that comes later cannot take part. While
- *              no founder is up, the leader cannot tell such a group from an upgraded one.
- *   upgraded   All replicas have answered. It orders what they know of WIRE_FEATURES_FORMAT_6.
- *   on demand  All replicas have answered that they know a later feature, and a call needs it. Until
- *              such a call, the replicas of an upgraded group can go back to commit 3015e02.
- *
- * An answer may be out of date, and a USE that too few replicas take would stop the group. So in the
- * last two cases the replicas that commit it must have answered recently.
+ * A new group does not wait for all replicas: the answers of those that can commit the USE suffice,
+ * and an older program that comes later cannot take part. A group is new if it uses no feature yet,
+ * and the leader found the log empty, or it or a peer is a founder (smr_config.is_founder). While
+ * no founder is up, the leader cannot tell such a group from an upgraded one.
  *
  * A call that needs a feature which is not in use gets BUSY, and its client sends it again. It gets
  * MALFORMED, as from an older leader, only if a replica answers that it does not know the feature.
@@ -43,7 +38,7 @@ struct smr_quest_answer {
 struct smr_quest {
     struct wire_sender self; /* how the API signs */
     uint8_t replica_count;   /* seats of the group */
-    uint64_t known;          /* what this program knows */
+    uint64_t offered;        /* the features that this replica lets its group enable */
     uint64_t used;           /* in use in the group, as the own applier said last */
     bool knows_founder;      /* this replica is a founder, or one has answered it */
     bool leads;              /* this replica may order a USE */
@@ -65,9 +60,9 @@ void smr_quest_lead(struct smr_quest *self, wire_time now, const struct wire_lea
                     struct smr_out *out);
 /* This replica does not lead. */
 void smr_quest_follow(struct smr_quest *self);
-/* Asks for features that a call can do without. Returns those that are about to be in use, which the
- * call should wait for. */
-uint64_t smr_quest_want(struct smr_quest *self, wire_time now, uint64_t wants, struct smr_out *out);
+/* Returns true if the group is known to use that feature. Otherwise asks, since an applier that
+ * began from a checkpoint has not told its features. */
+bool smr_quest_uses(struct smr_quest *self, wire_time now, uint64_t feature, struct smr_out *out);
 /* The status for a call that needs these features: OK, take it; BUSY; MALFORMED. */
 enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,
                                  struct smr_out *out);

@@ -17,9 +17,6 @@ struct wire_message *applier_send_result(struct applier *self, struct smr_out *o
     m->result.given = self->given += buf_span(body).size;
     m->result.scanned = self->call_scanned;
     self->call_scanned = 0;
-    m->result.wants_trim =
-        (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
-        smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
     m->payload = body == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(body);
     return m;
 }

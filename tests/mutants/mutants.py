@@ -898,7 +898,7 @@ MUTANTS = [
     ("moves forgotten in a checkpoint", "manager/shape.c",
      "    if (self->all.seats.count > 0 || !is_plain)", "    if (!is_plain)", "unit-manager"),
     ("upgraded group waits until a call needs a feature", "smr/api/quest.c",
-     ": WIRE_FEATURES_FORMAT_6;", ": 0;", "unit-smr"),
+     "missing(self) & agreed(", "(self->is_founding ? missing(self) : demanded(self, now)) & agreed(", "unit-smr"),
     ("client keeps to the managers' old addresses", "client/core/managers.c",
      "    if (is_moved || (!is_taken", "    if (false || (!is_taken", "unit-client-core"),
 
@@ -1076,6 +1076,6 @@ MUTANTS = [
      "    if", "unit-smr"),
     ("preferred replica leads again within a minute", "smr/proposer/prefer.c",
      " && now >= self->prefer_after &&", " &&", "unit-smr"),
-    ("upgraded group loses its way back though nobody asked for it", "smr/api/quest.c",
-     ": WIRE_FEATURES_FORMAT_6;", ": self->known;", "unit-smr"),
+    ("USE names a feature of messages", "smr/api/quest.c",
+     " & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES", "", "unit-smr"),
 ]

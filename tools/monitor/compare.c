@@ -45,6 +45,22 @@ bool compare_is_too_old(const struct picture_group *group, const struct picture_
     return known.known && (used & ~known.value) != 0;
 }
 
+/* Releases up to 0.4.0 name no offer. As leaders they enable later features only on demand. */
+uint64_t compare_pending_features(const struct picture_group *group)
+{
+    const struct picture_replica *leader = picture_best(group);
+    struct picture_number used = picture_figure(leader, "applier.features");
+    uint64_t pending = picture_figure(leader, "api.features_known").value & ~used.value;
+    if (!picture_figure(leader, "api.features_offered").known)
+        pending &= WIRE_FEATURES_FORMAT_6;
+    for (wire_replica r = 0; r < group->replica_count; r++) {
+        struct picture_number offered = picture_figure(&group->replicas[r], "api.features_offered");
+        offered = offered.known ? offered : known_features(&group->replicas[r]);
+        pending &= offered.known ? offered.value : UINT64_MAX;
+    }
+    return used.known ? pending : 0;
+}
+
 static bool version_of(const struct picture_replica *replica, char text[VERSION_BYTES])
 {
     struct span version;

@@ -9,6 +9,8 @@
 /* A new list of clients may take this long to reach all nodes, if it is copied to them at once. */
 #define COMPARE_LIST_SETTLES_MS 3000
 
+/* Returns the features that the group does not use, although all replicas that are up offer them. */
+uint64_t compare_pending_features(const struct picture_group *group);
 /* Whether the replica is up and its program lacks a feature that its group uses (wire/log/feature.h).
  * The figures of all the group's replicas must be there. */
 bool compare_is_too_old(const struct picture_group *group, const struct picture_replica *replica);

@@ -11,7 +11,6 @@
 #include "tools/monitor/outage.h"
 #include "tools/monitor/stages.h"
 #include "tools/monitor/words.h"
-#include "wire/log/feature.h"
 #include "wire/log/marks.h"
 
 enum {
@@ -211,11 +210,8 @@ static bool restore_is_unfinished(const struct subject *of, char text[PICTURE_RE
 /* See smr/api/quest.h. With all replicas up it does not wait, or an older version is the reason. */
 static bool group_waits_for_features(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    const struct picture_replica *leader = picture_best(of->group);
-    uint64_t known = picture_figure(leader, "api.features_known").value;
-    struct picture_number used = picture_figure(leader, "applier.features");
-    return of->group->has_leader && of->group->up_count < of->group->needed && used.known &&
-           (known & WIRE_FEATURES_FORMAT_6 & ~used.value) != 0 &&
+    return of->group->has_leader && of->group->up_count < of->group->needed &&
+           compare_pending_features(of->group) != 0 &&
            say(text, "%s: newer calls wait until each replica has been up since the upgrade",
                of->name);
 }

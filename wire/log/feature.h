@@ -76,10 +76,7 @@ enum {
                              WIRE_FEATURE_MANAGERS,
 };
 
-/* A new group begins with these, so that its clients' calls need only a majority. It uses any other
- * feature once a call asks for it. */
-enum {
-    WIRE_FEATURES_FOUNDED = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_RANGES | WIRE_FEATURE_HOT_KEYS
-};
+/* These only say which messages a program understands. No USE names them. */
+enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
 
 #endif

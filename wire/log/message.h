@@ -244,10 +244,10 @@ struct wire_client {
 #define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
 /* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
  * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers
- * so far, this one's included. until: as in READ_AT. wants_trim: the session table needs the feature TRIM.
+ * so far, this one's included. until: as in READ_AT.
  * scanned: its part of smr_summary.scanned_bytes. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
-    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(flag, wants_trim) F(u64, scanned)
+    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(u64, scanned)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
 /* From the API: let this watch wait until it has something to tell (smr/api/api_watch.c). It takes the place of an earlier

@@ -1,6 +1,5 @@
 /* Budgets that count what a command does: its answer, and the values that it copies. */
 #include "smr/api/api.h"
-#include "smr/api/quest.h"
 #include "smr/applier/applier.h"
 #include "smr/calls.h"
 #include "smr/memory/memory_base.h"
@@ -263,8 +262,6 @@ TEST_LOOP(test_large_answers_are_trimmed_only_with_the_feature, 0, 2)
     }
     ck_assert_int_eq(
         stand_figure(stand, "applier.session_bytes") <= (size_t)WIRE_SESSION_ANSWER_BYTES, _i);
-    feed(3 + KEPT, (struct wire_command){.kind = WIRE_CALL_OPEN}, 1);
-    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.wants_trim, !_i);
 }
 
 TEST(test_batch_takes_commands_up_to_its_weight)
@@ -383,37 +380,6 @@ TEST(test_large_answers_limit_conducted_calls_but_leave_room_for_their_parts)
     stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));
     ck_assert_uint_eq(smr_api_open_calls(api->role), 501);
     stand_free(api);
-}
-
-TEST(test_leader_seeks_the_feature_that_the_session_table_wants)
-{
-    struct stand *api = leading_api();
-    stand_feed(api,
-               FROM(APPLIER, 0, RESULT, .result = {.wants_trim = true}, .payload = no_bytes()));
-    for (wire_replica i = 0; i < 3; i++) {
-        stand_forget(api);
-        stand_feed(api, FROM(ACCEPTOR, 0, FEATURES,
-                             .features = {.replica = i, .known = WIRE_FEATURES_KNOWN}));
-    }
-    struct buf *entry = stand_find(api, WIRE_MESSAGE_SUBMIT)->payload;
-    struct wire_command use;
-    ck_assert(
-        wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &use));
-    ck_assert(use.kind == WIRE_CALL_USE && (use.number & WIRE_FEATURE_TRIM) != 0);
-    stand_free(api);
-}
-
-TEST(test_call_waits_for_a_feature_that_it_wants_only_if_all_replicas_know_it)
-{
-    struct smr_quest quest = {
-        .replica_count = 3, .known = WIRE_FEATURES_KNOWN, .self.role = WIRE_ROLE_API};
-    struct smr_out out = {0};
-    quest.answers[1].known = WIRE_FEATURES_KNOWN;
-    ck_assert_uint_eq(smr_quest_want(&quest, WIRE_SECOND, WIRE_FEATURE_RENEWALS, &out), 0);
-    quest.answers[2].known = WIRE_FEATURES_KNOWN;
-    ck_assert_uint_eq(smr_quest_want(&quest, WIRE_SECOND, WIRE_FEATURE_RENEWALS, &out),
-                      WIRE_FEATURE_RENEWALS);
-    smr_out_free(&out);
 }
 
 TEST_LOOP(test_only_the_answer_to_a_read_may_be_replaced_at_the_door, 0, 2)

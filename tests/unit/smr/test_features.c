@@ -13,8 +13,8 @@
 #include "wire/log/feature.h"
 
 enum {
-    NEW = WIRE_FEATURE_LIFE_CYCLE, /* an upgraded group uses it on demand */
-    RELEASED = WIRE_FEATURE_DEALS, /* and this one as soon as it can */
+    NEW = WIRE_FEATURE_RENEWALS,   /* an older program lacks it */
+    RELEASED = WIRE_FEATURE_DEALS, /* an older program has it */
     ALL = NEW | RELEASED,
 };
 
@@ -150,7 +150,7 @@ TEST_LOOP(test_new_command_waits_for_a_silent_replica, 0, 2)
     stand_free(stand);
 }
 
-TEST(test_upgraded_group_uses_the_released_features_without_a_client)
+TEST(test_upgraded_group_uses_all_features_without_a_client)
 {
     struct stand *stand = api_following(3, ALL, 2);
     stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
@@ -162,10 +162,22 @@ TEST(test_upgraded_group_uses_the_released_features_without_a_client)
     hear(stand, 1, ALL, 0);
     ck_assert_uint_eq(ordered(stand), 0);
     hear(stand, 2, ALL, 0);
-    ck_assert_uint_eq(ordered(stand), RELEASED); /* the way back stays open */
-    hear(stand, 0, ALL, RELEASED);
+    ck_assert_uint_eq(ordered(stand), ALL);
+    hear(stand, 0, ALL, ALL);
     stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
     stand_nothing(stand);
+    stand_free(stand);
+}
+
+TEST(test_no_use_names_a_feature_of_messages)
+{
+    struct stand *stand = api_following(1, ALL | WIRE_FEATURES_OF_MESSAGES, 1);
+    lead(stand, 1, true, 0);
+    ck_assert_uint_eq(ordered(stand), ALL);
+    hear(stand, 0, ALL | WIRE_FEATURES_OF_MESSAGES, ALL);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FEATURES_ASK), 0);
+    ck_assert_uint_eq(ordered(stand), 0);
     stand_free(stand);
 }
 
@@ -181,7 +193,7 @@ TEST(test_replica_need_only_have_answered_once)
     hear(stand, 0, ALL, 0);
     ck_assert_uint_eq(ordered(stand), 0); /* both others may have gone back since */
     hear(stand, 1, ALL, 0);
-    ck_assert_uint_eq(ordered(stand), RELEASED);
+    ck_assert_uint_eq(ordered(stand), ALL);
     stand_free(stand);
 }
 
@@ -300,7 +312,7 @@ TEST(test_founder_does_not_shut_out_an_older_replica_that_is_there)
     stand->now += 3 * SMR_QUEST_PATIENCE;
     for (wire_replica i = 0; i < 3; i++)
         hear(stand, i, ALL, 0);
-    ck_assert_uint_eq(ordered(stand), 0); /* from here on it is an upgraded group */
+    ck_assert_uint_eq(ordered(stand), NEW); /* replica 2 was upgraded */
     stand_free(stand);
 }
 
@@ -320,7 +332,7 @@ TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 4)
         hear(stand, i, ALL, 0);
     ck_assert_uint_eq(ordered(stand), 0); /* its applier has not answered yet */
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
-    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = _i % 2 ? RELEASED : 0}));
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = _i % 2 ? ALL : 0}));
     hear(stand, 0, ALL, 0);
     ck_assert_uint_eq(ordered(stand), _i % 2 == 0 ? ALL : 0);
     stand_free(stand);
@@ -349,11 +361,14 @@ TEST_LOOP(test_leader_learns_from_a_founder_that_its_group_is_new, 0, 2)
 /* An older program may have led there, without ever getting a call. */
 TEST(test_restarted_replica_founds_no_group_that_had_a_leader)
 {
-    struct stand *stand = api_following(1, ALL, 2);
-    lead(stand, 2, true, 1);
+    struct stand *stand = api_following(3, ALL, 2);
+    lead(stand, 2, true, 0);
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
     hear(stand, 0, ALL, 0);
-    ck_assert_uint_eq(ordered(stand), RELEASED);
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0);
+    hear(stand, 2, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), ALL);
     stand_free(stand);
 }
 

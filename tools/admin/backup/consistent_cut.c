@@ -185,7 +185,7 @@ static bool has_giver(const struct survey *survey, uint32_t partition)
 }
 
 /* An idle RESUME gives each replica a new slot to apply. It also finds the way to each leader, and
- * turns the feature on, before any client has to wait. */
+ * shows that each can pause, before any client has to wait. */
 static bool choose_givers(struct taking *self)
 {
     uint64_t none[WIRE_PARTITION_COUNT_MAX] = {0};
