@@ -48,6 +48,7 @@ struct node_flags {
     uint64_t log_tail_mb;    /* --log_tail_mb */
     struct node_keys_flags keys; /* --keys, --keys_optional */
     const char *slow_replicas; /* --slow_replicas */
+    const char *compatible_with; /* --compatible_with */
     bool allow_admin;        /* --allow_admin */
     bool accept_data_loss;   /* --accept_data_loss */
 };
@@ -105,6 +106,13 @@ struct node_flags {
      .argument = "ADDRESS", \
      .help = "where HTTP probes ask for /live and /ready", \
      .text = &(flags).probe_listen}, \
+    {.name = "compatible_with", \
+     .variable = "MADKV_COMPATIBLE_WITH", \
+     .argument = "RELEASE", \
+     .help = "enable no feature that this release lacks, such as 0.4.0, so that the node can go back to it; " \
+             "give it at every start", \
+     .is_unstored = true, \
+     .text = &(flags).compatible_with}, \
     NODE_KEYS_FLAG((flags).keys), \
     NODE_KEYS_OPTIONAL_FLAG((flags).keys), \
     {.name = "allow_admin", \
@@ -147,6 +155,8 @@ struct node {
     enum smr_reads reads;                              /* see smr/config.h */
     bool allow_admin;                                  /* likewise */
     bool keeps_slow;                                   /* likewise */
+    uint64_t withheld;                                 /* likewise */
+    const char *compatible_with;                       /* likewise */
     bool has_predecessor;                              /* likewise */
     bool awaits_bootstrap;                             /* likewise */
     bool accept_data_loss;                             /* alone, it may start without what it held */

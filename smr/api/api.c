@@ -307,6 +307,7 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     /* A directory that is put back from a copy counts the same starts again: chance tells them apart. */
     self->opener = smr_life(&config->self) + config->seed;
     self->machine = machine;
+    self->compatible_with = config->compatible_with;
     smr_quest_init(&self->quest, &self->self, config, machine->features);
     self->allow_admin = config->allow_admin;
     self->admission = config->admission;

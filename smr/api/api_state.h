@@ -209,6 +209,7 @@ struct api {
     struct wire_sender self;               /* how it signs */
     uint64_t opener;                       /* goes into the ids of sessions that are opened here */
     const struct smr_machine_ops *machine; /* describes a body by its bytes */
+    const char *compatible_with;           /* as in smr_config */
     struct smr_quest quest;                /* which features are in use */
     bool reads_through_log;                /* order reads like writes */
     bool reads_spread;                     /* all replicas answer reads */

@@ -45,6 +45,8 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     wire_figure_number(out, "replica.birth_generation", self->self.birth.generation);
     wire_figure_number(out, "replica.start", self->self.start);
     wire_figure_text(out, "replica.version", wire_version);
+    if (self->compatible_with != NULL)
+        wire_figure_text(out, "replica.compatible_with", self->compatible_with);
     wire_figure_text(out, "replica.protocol", wire_protocol_text(self->protocol));
     wire_figure_number(out, "api.open_calls", self->open_count);
     wire_figure_number(out, "api.open_bytes", self->open_bytes);

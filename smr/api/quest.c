@@ -12,7 +12,7 @@ void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
     *self = (struct smr_quest){
         .self = *api,
         .replica_count = config->replica_count,
-        .offered = known & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES,
+        .offered = known & ~config->withheld & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES,
         /* No older program runs QuePaxa, so none has founded such a group. */
         .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
 }

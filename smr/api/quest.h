@@ -16,6 +16,8 @@
  * MALFORMED, as from an older leader, only if a replica answers that it does not know the feature.
  * A replica that is silent makes the call wait.
  *
+ * A replica does not offer the features of smr_config.withheld, and so counts as an older one here.
+ *
  * Any question or order may get lost: the leader repeats both. */
 #ifndef MADKV_SMR_QUEST_H
 #define MADKV_SMR_QUEST_H

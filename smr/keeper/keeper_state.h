@@ -216,6 +216,7 @@ struct keeper {
     wire_time birth_deadline;     /* peers are shown this disk again then */
     uint64_t seed;                /* of the nonce of a new birth */
     uint64_t features;            /* that the machine of this program knows */
+    uint64_t withheld;            /* as in smr_config */
     bool is_founder;              /* as in smr_config */
     uint64_t features_used;       /* in the group, as the applier said last */
     struct comparison comparison; /* with the peers' data */

@@ -56,6 +56,12 @@ void programs_ask_if_unknown(struct keeper *self, wire_replica peer, struct smr_
                      peer);
 }
 
+/* Includes the features in use, or a released peer would take this replica for too old. */
+static uint64_t own_offer(const struct keeper *self)
+{
+    return self->features & (~self->withheld | self->features_used);
+}
+
 static void tell_api(const struct keeper *self, wire_replica replica, uint64_t known,
                      struct smr_out *out)
 {
@@ -64,12 +70,13 @@ static void tell_api(const struct keeper *self, wire_replica replica, uint64_t k
     m->features.known = known;
 }
 
-static void take_answer(struct keeper *self, wire_replica peer, uint64_t known, struct smr_out *out)
+static void take_answer(struct keeper *self, wire_replica peer, uint64_t offered, uint64_t withheld,
+                        struct smr_out *out)
 {
     struct peer_program *program = &self->peers.known[peer].process.program;
     program->has_answered = true;
-    program->known = known;
-    tell_api(self, peer, known, out);
+    program->known = offered | withheld;
+    tell_api(self, peer, offered, out);
     if (!lacks_features(self, program) || program->is_reported)
         return;
     program->is_reported = true;
@@ -96,7 +103,7 @@ void programs_note_sender(struct keeper *self, const struct wire_message *m, str
 void programs_ask_all(struct keeper *self, struct smr_out *out)
 {
     electorate_tell_api(self, out);
-    tell_api(self, self->self.replica, self->features, out);
+    tell_api(self, self->self.replica, own_offer(self), out);
     for (wire_replica i = 0; i < self->replica_count && self->replays_to == 0; i++) {
         if (i != self->self.replica)
             ask(self, i, out);
@@ -109,7 +116,8 @@ void programs_receive_ask(const struct keeper *self, const struct wire_message *
     struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_FEATURES,
                                           WIRE_ROLE_LEARNER, m->sender.replica);
     n->features.replica = self->self.replica;
-    n->features.known = self->features | (self->is_founder ? WIRE_FOUNDER_BIT : 0);
+    n->features.known = own_offer(self) | (self->is_founder ? WIRE_FOUNDER_BIT : 0);
+    n->features.used = self->features & self->withheld;
 }
 
 void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
@@ -117,7 +125,7 @@ void programs_receive_answer(struct keeper *self, const struct wire_message *m, 
     struct peer_program *program = &self->peers.known[m->sender.replica].process.program;
     program->is_asked = program->is_probed = false;
     program->ignored = 0;
-    take_answer(self, m->sender.replica, m->features.known, out);
+    take_answer(self, m->sender.replica, m->features.known, m->features.used, out);
 }
 
 void programs_receive_birth_known(struct keeper *self, const struct wire_message *m,
@@ -130,5 +138,5 @@ void programs_receive_birth_known(struct keeper *self, const struct wire_message
     if (program->ignored < IGNORED_MAX)
         program->ignored++;
     if (program->ignored == IGNORED_MAX)
-        take_answer(self, m->sender.replica, 0, out);
+        take_answer(self, m->sender.replica, 0, 0, out);
 }

@@ -1076,6 +1076,9 @@ MUTANTS = [
      "    if", "unit-smr"),
     ("preferred replica leads again within a minute", "smr/proposer/prefer.c",
      " && now >= self->prefer_after &&", " &&", "unit-smr"),
+    ("leader orders a feature that it withholds", "smr/api/quest.c", " & ~config->withheld", "", "unit-smr"),
+    ("follower offers a feature that it withholds", "smr/keeper/programs.c",
+     " & (~self->withheld | self->features_used)", "", "unit-smr"),
     ("USE names a feature of messages", "smr/api/quest.c",
      " & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES", "", "unit-smr"),
 ]

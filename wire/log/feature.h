@@ -74,9 +74,24 @@ enum {
     WIRE_FEATURES_FORMAT_9 = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_LARGE_PARTS |
                              WIRE_FEATURE_COMPARE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES |
                              WIRE_FEATURE_MANAGERS,
+    /* Commit 996026f. */
+    WIRE_FEATURES_FORMAT_10 = WIRE_FEATURES_FORMAT_9 | WIRE_FEATURE_ORIGIN | WIRE_FEATURE_DOUBT |
+                              WIRE_FEATURE_TRIM | WIRE_FEATURE_DATES | WIRE_FEATURE_RENEWALS |
+                              WIRE_FEATURE_RANGES | WIRE_FEATURE_HOT_KEYS,
 };
 
 /* These only say which messages a program understands. No USE names them. */
 enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
+
+/* (name, features): the releases that --compatible_with can name. */
+#define WIRE_RELEASES(X)                                                                           \
+    X("0.3.0", WIRE_FEATURES_FORMAT_9)                                                             \
+    X("0.4.0", WIRE_FEATURES_FORMAT_10)
+
+/* Returns the features that a replica withholds to stay compatible with a release that has these. */
+static inline uint64_t wire_features_after(uint64_t release)
+{
+    return WIRE_FEATURES_KNOWN & ~(release | WIRE_FEATURES_OF_MESSAGES);
+}
 
 #endif

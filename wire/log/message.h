@@ -454,6 +454,8 @@ struct wire_client {
 #define WIRE_FEATURES_ASK_FIELDS(F)
 /* From an acceptor: `known` is what the program of `replica` knows. From the applier: `used` is in use in the group.
  * Comes to the API by the way that the question took. */
+/* Between replicas, `known` has only the features that the sender offers, and `used` those that it withholds but can
+ * apply. Releases up to 0.4.0 send 0 there, and ignore it. */
 #define WIRE_FEATURES_FIELDS(F) F(replica, replica) F(u64, known) F(u64, used)
 
 /* --- a preferred leader (smr/proposer/prefer.c) ------------------------------------------------------ */

@@ -181,6 +181,22 @@ TEST(test_no_use_names_a_feature_of_messages)
     stand_free(stand);
 }
 
+TEST(test_leader_orders_no_feature_that_it_withholds)
+{
+    static struct smr_machine_ops machine = {.describe = describe, .features = ALL};
+    struct smr_config config = stand_config(3);
+    config.withheld = NEW;
+    struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    hear(stand, 1, ALL, 0);
+    lead(stand, 1, true, 0);
+    ck_assert_uint_eq(ordered(stand), RELEASED);
+    hear(stand, 0, RELEASED, RELEASED);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FEATURES_ASK), 0);
+    ck_assert_uint_eq(ordered(stand), 0);
+    stand_free(stand);
+}
+
 /* Replica 2 answered while this one was a follower, and has been down since. */
 TEST(test_replica_need_only_have_answered_once)
 {
@@ -396,6 +412,29 @@ TEST(test_acceptor_passes_the_question_and_the_answers_on)
     ck_assert_uint_eq(m->features.replica, 0);
     ck_assert_uint_eq(m->features.known, 0); /* no machine of this stand knows any */
     stand_nothing(stand);
+    stand_free(stand);
+}
+
+/* Odd loop index: the group uses the feature already. */
+TEST_LOOP(test_acceptor_offers_a_withheld_feature_only_if_it_is_in_use, 0, 2)
+{
+    struct smr_config config = stand_config(3);
+    config.features = ALL;
+    config.withheld = NEW;
+    struct smr_log log = smr_memory_log_new();
+    struct stand *stand = stand_new(&config, smr_group_keeper(&config, log), log);
+    const uint64_t used = _i == 1 ? ALL : RELEASED;
+    stand_feed(stand, FROM(APPLIER, 0, APPLIED, .applied = {.features = used}));
+    stand_feed(stand, FROM(LEARNER, 1, FEATURES_ASK, .payload = NULL));
+    const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_FEATURES);
+    ck_assert_uint_eq(m->features.known, used);
+    ck_assert_uint_eq(m->features.used, NEW);
+    stand_forget(stand);
+    stand_feed(stand, FROM(API, 0, FEATURES_ASK, .payload = NULL));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FEATURES)->features.known, used);
+    stand_forget(stand);
+    stand_feed(stand, FROM(ACCEPTOR, 1, FEATURES, .features = {.known = RELEASED, .used = NEW}));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FEATURES)->features.known, RELEASED);
     stand_free(stand);
 }
 
