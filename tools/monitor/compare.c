@@ -36,13 +36,18 @@ static struct picture_number known_features(const struct picture_replica *replic
     return (struct picture_number){.known = replica->applied.known}; /* else its applier is stuck */
 }
 
-bool compare_is_too_old(const struct picture_group *group, const struct picture_replica *replica)
+static uint64_t used_features(const struct picture_group *group)
 {
-    struct picture_number known = known_features(replica);
     uint64_t used = 0;
     for (wire_replica r = 0; r < group->replica_count; r++)
         used |= picture_figure(&group->replicas[r], "applier.features").value;
-    return known.known && (used & ~known.value) != 0;
+    return used;
+}
+
+bool compare_is_too_old(const struct picture_group *group, const struct picture_replica *replica)
+{
+    struct picture_number known = known_features(replica);
+    return known.known && (used_features(group) & ~known.value) != 0;
 }
 
 /* Releases up to 0.4.0 name no offer. As leaders they enable later features only on demand. */
@@ -85,6 +90,41 @@ const struct picture_replica *compare_newest(const struct picture *picture)
             newest = replica;
     }
     return newest;
+}
+
+/* --- the way back --- */
+
+static bool names_release(const struct picture_replica *replica, const char *release)
+{
+    struct span named;
+    return picture_text(replica, "replica.compatible_with", &named) &&
+           span_equal(named, span_text(release));
+}
+
+struct compare_way_back compare_find_way_back(const struct picture *picture)
+{
+#define X(name, features) {.release = (name), .lacked = wire_features_after(features)},
+    struct compare_way_back ways[] = {WIRE_RELEASES(X)};
+#undef X
+    for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
+        for (size_t group = 0; (ways[i].node = next_up(picture, ways[i].node, &group)) != NULL;) {
+            if (names_release(ways[i].node, ways[i].release))
+                return ways[i];
+        }
+    }
+    return (struct compare_way_back){0};
+}
+
+bool compare_has_closed(const struct compare_way_back *way, const struct picture_group *group)
+{
+    return way->node != NULL && (used_features(group) & way->lacked) != 0;
+}
+
+bool compare_may_close(const struct compare_way_back *way, const struct picture_replica *replica)
+{
+    return way->node != NULL && !names_release(replica, way->release) &&
+           (picture_figure(replica, "api.features_offered").known ||
+            (known_features(replica).value & way->lacked) != 0);
 }
 
 /* --- lists of clients --- */

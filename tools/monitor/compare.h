@@ -11,6 +11,20 @@
 
 /* Returns the features that the group does not use, although all replicas that are up offer them. */
 uint64_t compare_pending_features(const struct picture_group *group);
+
+/* The way back to an earlier release, which nodes keep open by --compatible_with. */
+struct compare_way_back {
+    const struct picture_replica *node; /* the first node that names that release; NULL: none */
+    const char *release;                /* the oldest release that any node names */
+    uint64_t lacked;                    /* the features that this release lacks */
+};
+
+struct compare_way_back compare_find_way_back(const struct picture *picture);
+/* Returns true if the group uses a feature that the release lacks. */
+bool compare_has_closed(const struct compare_way_back *way, const struct picture_group *group);
+/* Returns true if the replica runs a later program than the release, and does not name it. */
+bool compare_may_close(const struct compare_way_back *way, const struct picture_replica *replica);
+
 /* Whether the replica is up and its program lacks a feature that its group uses (wire/log/feature.h).
  * The figures of all the group's replicas must be there. */
 bool compare_is_too_old(const struct picture_group *group, const struct picture_replica *replica);

@@ -44,6 +44,7 @@ struct subject {
     const char *name;                      /* "s0.1"; of a group "s0" or "managers" */
     const struct picture_replica *newest;  /* compare_newest */
     const struct picture_replica *listed;  /* compare_common_list */
+    struct compare_way_back way_back;      /* compare_find_way_back */
 };
 
 /* Whether it is so; then the sentence for it. */
@@ -294,6 +295,31 @@ static bool replica_runs_older_version(const struct subject *of, char text[PICTU
            say(text, "%s runs an older version than %s: %s", of->name,
                wire_node_text(of->newest->group, of->newest->id, other),
                words_safe(version, sizeof version, said));
+}
+
+/* One notice stands for the cluster, at the first group that has the setting. */
+static bool way_back_is_open(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    bool is_open = of->way_back.node != NULL && of->way_back.node->group == of->group->id;
+    for (size_t g = 0; is_open && g < of->picture->group_count; g++)
+        is_open = !compare_has_closed(&of->way_back, &of->picture->groups[g]);
+    return is_open && say(text, "the cluster can go back to %s", of->way_back.release);
+}
+
+static bool group_closed_way_back(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return compare_has_closed(&of->way_back, of->group) &&
+           say(text, "%s cannot go back to %s: later features are enabled", of->name,
+               of->way_back.release);
+}
+
+static bool replica_may_close_way_back(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char other[WIRE_NODE_TEXT_MAX];
+    const struct compare_way_back *way = &of->way_back;
+    return compare_may_close(way, of->replica) &&
+           say(text, "%s lacks --compatible_with %s, which %s has", of->name, way->release,
+               wire_node_text(way->node->group, way->node->id, other));
 }
 
 static bool replica_lacks_room(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -623,7 +649,8 @@ void trouble_find(struct picture *picture)
 {
     struct subject of = {.picture = picture,
                          .newest = compare_newest(picture),
-                         .listed = compare_common_list(picture)};
+                         .listed = compare_common_list(picture),
+                         .way_back = compare_find_way_back(picture)};
     picture->trouble_count = picture->notice_count = 0;
     for (int kind = 0; kind < NOTICE_KIND_END; kind++) {
         for (size_t g = 0; g < picture->group_count; g++) {

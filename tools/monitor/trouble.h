@@ -113,6 +113,12 @@
       "finish the upgrade: replace its program, and restart it")                                   \
     X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \
       "start all its replicas with this version once")                                             \
+    X(WAY_BACK_OPEN, "way_back_open", false, way_back_is_open,                                     \
+      "to end the upgrade, restart all nodes without compatible_with")                             \
+    X(WAY_BACK_AT_RISK, "way_back_at_risk", true, replica_may_close_way_back,                      \
+      "give all nodes the same compatible_with, or none")                                          \
+    X(WAY_BACK_CLOSED, "way_back_closed", false, group_closed_way_back,                            \
+      "keep this version, and restart all nodes without compatible_with")                          \
     X(ENGINE_LEFT, "engine_left", false, group_has_engine_left,                                    \
       "start a madkv-redis with that --engine")
 

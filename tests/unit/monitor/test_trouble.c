@@ -576,6 +576,50 @@ TEST(test_versions_that_differ_are_a_notice_everywhere)
     wire_writer_free(&out);
 }
 
+/* release: its --compatible_with, or NULL. */
+static void offer(int node, const char *release, uint64_t used)
+{
+    const uint64_t known = release == NULL ? WIRE_FEATURES_KNOWN : WIRE_FEATURES_FORMAT_9;
+    say(node, "api.features_known", WIRE_FEATURES_KNOWN);
+    say(node, "api.features_offered", known & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES);
+    say(node, "applier.features", used);
+    if (release != NULL)
+        wire_figure_text(&canned.answers[node].figures, "replica.compatible_with", release);
+}
+
+static void assert_notices(size_t count, const char *last)
+{
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->notice_count, count);
+    ck_assert_str_eq(picture->notices[count - 1].text, last);
+    picture_free(&picture);
+}
+
+/* Odd loop index: the nodes withhold the features. */
+TEST_LOOP(test_only_offered_features_wait_for_a_silent_replica, 0, 2)
+{
+    for (int node = M0; node <= S12; node++)
+        offer(node, _i ? "0.3.0" : NULL, WIRE_FEATURES_FORMAT_9);
+    canned_silence(&canned, S02);
+    assert_notices(1, _i ? "the cluster can go back to 0.3.0"
+                         : "s0: newer calls wait until each replica has been up since the upgrade");
+}
+
+TEST(test_node_without_the_setting_is_named_unless_it_runs_that_release)
+{
+    for (int node = M0; node <= S11; node++)
+        offer(node, node == S11 ? NULL : "0.3.0", WIRE_FEATURES_FORMAT_9);
+    say(S12, "api.features_known", WIRE_FEATURES_FORMAT_9);
+    assert_notices(2, "s1.1 lacks --compatible_with 0.3.0, which m.0 has");
+}
+
+TEST(test_one_group_with_later_features_closes_the_way_back)
+{
+    for (int node = M0; node <= S12; node++)
+        offer(node, "0.3.0", node == S12 ? WIRE_FEATURES_KNOWN : WIRE_FEATURES_FORMAT_9);
+    assert_notices(1, "s1 cannot go back to 0.3.0: later features are enabled");
+}
+
 TEST(test_little_room_is_a_notice_before_writes_are_refused)
 {
     struct wire_writer out = {0};

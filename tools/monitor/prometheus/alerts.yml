@@ -146,7 +146,7 @@ groups:
           runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#overloaded"
 
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice{notice!~"was_diverged|slow|overloaded|disk_fills|engine_left"} == 1
+        expr: madkv_notice{notice!~"was_diverged|slow|overloaded|disk_fills|engine_left|way_back_open"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:
