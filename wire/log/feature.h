@@ -83,8 +83,9 @@ enum {
 /* These only say which messages a program understands. No USE names them. */
 enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
 
-/* (name, features): the releases that --compatible_with can name. */
+/* (name, features): the releases that --compatible_with can name, the oldest first. */
 #define WIRE_RELEASES(X)                                                                           \
+    X("0.2.0", WIRE_FEATURES_FORMAT_8)                                                             \
     X("0.3.0", WIRE_FEATURES_FORMAT_9)                                                             \
     X("0.4.0", WIRE_FEATURES_FORMAT_10)
 

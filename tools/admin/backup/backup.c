@@ -11,10 +11,30 @@
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/keys_log.h"
 #include "tools/admin/notes.h"
+#include "tools/admin/survey.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
+#include "wire/log/feature.h"
 
 static uint64_t rate_mb = CONSISTENT_CUT_RATE_MB;
+
+/* Returns true if a manager runs 0.3.0, or keeps the way back to it open. That release reads no
+ * backup with a list of clients; such backups came with the feature DATES. */
+static bool must_omit_clients(const struct admin *admin, uint64_t cluster)
+{
+    struct survey managers = survey_managers(admin, cluster);
+    uint64_t offered = UINT64_MAX, used = 0;
+    for (wire_replica r = 0; r < managers.group_size; r++) {
+        const struct client_status *status = survey_replica(&managers, 0, r);
+        if (status == NULL)
+            continue;
+        offered &= status_number(status, "api.features_offered",
+                                 status_number(status, "api.features_known", UINT64_MAX));
+        used |= status_number(status, "applier.features", 0);
+    }
+    survey_free(&managers);
+    return ((offered | used) & WIRE_FEATURE_DATES) == 0;
+}
 
 static int back_up(const struct admin *admin, struct consistent_cut *cut, struct wire_shape *shape,
                    struct archive_place *place)
@@ -25,10 +45,13 @@ static int back_up(const struct admin *admin, struct consistent_cut *cut, struct
         wire_say("cannot read the list of clients: %s", problem);
         return WIRE_EXIT_FAILED;
     }
+    const bool omits = log.access.version != 0 && must_omit_clients(admin, shape->map.cluster);
+    if (omits)
+        wire_say("the backup leaves out the list of clients, so that 0.3.0 can restore it");
     int status = consistent_cut_take(cut, admin, shape, place, rate_mb);
     if (wire_keys_default() != NULL)
         cut->archive.cluster_key = wire_keys_default()->ways[0].cluster;
-    if (status == WIRE_EXIT_OK)
+    if (status == WIRE_EXIT_OK && !omits)
         status = archive_write_access(place, &cut->archive, &log.access);
     wire_access_free(&log.access);
     for (uint32_t i = 0; i < cut->archive.partition_count && status == WIRE_EXIT_OK; i++) {
