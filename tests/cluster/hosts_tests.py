@@ -7,6 +7,7 @@ makes a world of its own, so that whoever runs the tests sees nothing of it.
 
 import contextlib
 import os
+import re
 import shlex
 import sys
 
@@ -15,7 +16,7 @@ from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, HERE, Skip, need_network, 
 from recipes import EXAMPLE
 from lab import cluster as local
 from lab.checks import WAIT_TIMEOUT_S, require
-from lab.processes import execute, running, write
+from lab.processes import execute, read, running, write
 
 WORLD = os.path.join(HERE, "hosts_world")
 WORLD_LIMIT_S = 600.0
@@ -53,6 +54,7 @@ BAD = [
     ("founded = absent\na m.0 s0.0\n", "absent: No such file"),
     ("founded = cluster.hosts\na m.0 s0.0\n", "has a line `founded` itself"),
     ("run=docker\na m.0 s0.0\n", ":1: run is 'docker'; expected tree or systemd"),
+    ("compatible_with = 0.1.0\na m.0 s0.0\n", ":1: compatible_with is '0.1.0'; expected 0.2.0 or 0.3.0 or 0.4.0"),
     ("far_ms = 301\na m.0 s0.0\n", ":1: far_ms is '301'; expected a number from 0 to 300"),
     ("far_ms = 80\nfar_ms = 90\na m.0 s0.0\n", ":2: far_ms is 90, and 80 in a line before; expected one"),
     ("far_ms = 80ms\na m.0 s0.0\n", ":1: far_ms is '80ms'; expected a number from 0 to 300"),
@@ -95,6 +97,17 @@ def test_plan_prints_lines_that_start_every_node(place):
                   "PEER_ADDRS=10.0.0.1:3606,10.0.0.3:3608", "API_LISTEN=0.0.0.0:3779",
                   "systemctl enable --now --no-block madkv-manager@m.2 madkv-server@s0.2"):
         require(words + "\n" in units.stdout, f"no {words} in {units.stdout}")
+
+
+def test_plan_puts_each_release_of_the_programs_into_the_environment(place):
+    """An older program would refuse a flag."""
+    named = re.findall(r'X\("([0-9.]+)"', read(f"{local.ROOT}/wire/log/feature.h"))
+    require(named, "the header names no release")
+    for release in named:
+        path = hosts_file(place, f"compatible_with = {release}\n" + GOOD)
+        for form, count in (("just", 6), ("systemd", 3)):
+            said = recipes.run("cluster::plan", path, form).stdout
+            require(said.count(f"MADKV_COMPATIBLE_WITH={release}") == count and "--compatible" not in said, said)
 
 
 def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers(place):

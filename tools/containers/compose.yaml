@@ -14,6 +14,7 @@ x-program: &program
     MADKV_MANAGER_ADDRS: m-0:3666,m-1:3666,m-2:3666
     MADKV_KEY_FILE: /run/secrets/client.key
     MADKV_LOG_FORMAT: time
+    MADKV_COMPATIBLE_WITH: ${MADKV_COMPATIBLE_WITH:-}
 
 x-node: &node
   <<: *program

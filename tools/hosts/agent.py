@@ -28,6 +28,7 @@ PROGRAMS = {"m": "madkv-manager", "s": "madkv-server"}
 KEY_FILES = {"cluster.key": 0o600, "clients": 0o644}
 REBUILT = "rebuild"      # the file by which a manager's directory holds the state that the servers knew
 KEY_MODES = ("none", "optional", "required")
+COMPATIBLE_WITH = "MADKV_COMPATIBLE_WITH"
 STOP_TIMEOUT_S = 15.0
 START_TIMEOUT_S = 10.0   # until systemd has begun a process
 POLL_INTERVAL_S = 0.05
@@ -112,6 +113,15 @@ def nodes_running() -> Iterator[tuple[int, str, dict[str, str]]]:
                          if word.startswith("--")}
                 path = os.path.join(os.readlink(f"/proc/{pid}/cwd"), flags.get("backer_path", ""))
                 yield int(pid), program, {**flags, "backer_path": resolved(os.path.normpath(path))}
+
+
+def variable_of(pid: int, name: str) -> str:
+    """A variable of a process's environment; "" if it has none or has ended."""
+    with contextlib.suppress(OSError):
+        for entry in read(f"/proc/{pid}/environ").split("\0"):
+            if entry.startswith(name + "="):
+                return entry.partition("=")[2]
+    return ""
 
 
 def start_time(pid: int) -> int | None:
@@ -284,7 +294,8 @@ class Host:
         is_outdated, running, installed = False, f"/proc/{pid}/exe", self._installed(name, program)
         with contextlib.suppress(OSError):   # it has ended, or the host has no program to restart it with
             is_outdated = not os.path.samefile(running, installed) and not filecmp.cmp(running, installed, False)
-        return {**found, "pid": pid, "flags": flags, "is_outdated": is_outdated}
+        return {**found, "pid": pid, "flags": flags, "is_outdated": is_outdated,
+                "compatible_with": variable_of(pid, COMPATIBLE_WITH)}
 
     def _is_blank(self, directory: str) -> bool:
         """Returns true if a node has started on an empty directory, and never joined a cluster. madkv-inspect reads a
@@ -378,6 +389,7 @@ class Tree(Host):
                    *keys[self._key_mode()]]
         environment = {"MADKV_LOG_FORMAT": "time", **os.environ}
         environment.pop("MADKV_KEYS", None)
+        environment[COMPATIBLE_WITH] = request["cluster"].get(COMPATIBLE_WITH, "")
         os.makedirs(os.path.dirname(self.data), exist_ok=True)
         with open(f"{self.data}{name}.log", "ab") as log:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
@@ -444,6 +456,8 @@ class Systemd(Host):
         variables["MORE_FLAGS"] = " ".join([*variables["MORE_FLAGS"].split(), *own.split()])
         if "--key_tags" in "".join(map(read, glob.glob(f"{self.SETTINGS}/*.env"))):
             variables.pop("MANAGER_FLAGS", None)   # it is there already, perhaps by hand
+        if self._variable(COMPATIBLE_WITH):
+            variables.setdefault(COMPATIBLE_WITH, "")
         self._write("cluster", variables)
         for name, node in request.get("variables", {}).items():
             self._write(name, node)

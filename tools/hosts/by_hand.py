@@ -30,6 +30,7 @@ def just_lines(hosts: Hosts, setup: Setup, login: str) -> list[str]:
     more = (["--far_ms", str(setup.far_ms)] if setup.far_ms else [])
     more += ["--keys", quote_path(hosts.data + ".keys")] if lines else []
     before = [] if founding.protocol == MULTIPAXOS else [f"MADKV_PROTOCOL={founding.protocol}"]
+    before += [f"{name}={value}" for name, value in setup.environment.items()]
     managers, servers = ([places[name] for name in names] for names in (managers_of(places), servers_of(places)))
     for name in names_on(setup, login):
         if group_of(name) == MANAGERS:   # it needs the servers of the founding, and no port of their peers

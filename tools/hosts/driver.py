@@ -87,7 +87,7 @@ class Driver:
         """What a node is told: the cluster as it is, never as it is to become."""
         goal = self.goal(view)
         founding = view.cluster.founding if view.cluster else self.site.state.founding or goal.founding
-        return Setup(view.places, founding, goal.far_ms)
+        return Setup(view.places, founding, goal.far_ms, compatible_with=goal.compatible_with)
 
     def converge(self, view: View, announce: Callable[[Step, Goal, View], None]) -> View:
         """Returns the view in which the goal is reached. announce is called before each step, and may raise."""

@@ -44,6 +44,7 @@ class Goal:
     keys_cluster: str = ""           # whose managers have the list of the operator's directory
     key_changes: str = ""            # what a copy of that directory changes, by the clients' names
     keys_managers: str = ""          # before a new cluster is founded: managers that answer to that directory's secret
+    compatible_with: str = ""        # the release to which the nodes must be able to go back
 
 
 @dataclasses.dataclass
@@ -59,6 +60,7 @@ class Presence:
     size: int = 0                    # bytes in its directory
     peer_port: int = 0               # of its last start, as its directory says; 0: not known
     is_blank: bool = False           # it has started on an empty directory, and has not joined the cluster
+    compatible_with: str = ""        # MADKV_COMPATIBLE_WITH of the process
 
 
 @dataclasses.dataclass

@@ -89,7 +89,8 @@ class Future:
         for name, place in step.nodes.items():
             machine = self.view.machines[place.login]
             pid = self.view.presence(name).pid or NEW_PID
-            machine.nodes[name] = Presence(pid, has_data=True, flags={"far_ms": str(self.goal.far_ms)})
+            machine.nodes[name] = Presence(pid, has_data=True, flags={"far_ms": str(self.goal.far_ms)},
+                                           compatible_with=self.goal.compatible_with)
             machine.manager_addrs = machine.manager_addrs or None   # the first start writes cluster.env
 
     def _restart(self, step: Step) -> None:

@@ -499,7 +499,8 @@ def command_collect(call: Call) -> int:
 def command_plan(call: Call) -> int:
     site, form = SshSite(call.hosts), call.words[0] if call.words else "just"
     goal = site.goal(site.state.places)
-    by_hand.print_plan(call.hosts, Setup(goal.places, site.state.founding or goal.founding, goal.far_ms), form,
+    setup = Setup(goal.places, site.state.founding or goal.founding, goal.far_ms, compatible_with=goal.compatible_with)
+    by_hand.print_plan(call.hosts, setup, form,
                        firewall.read_networks(call.words[1]) if call.words[1:] else [], site.state.places)
     for warning in planner.crowded_hosts(goal.places):
         print(f"# warning: {warning}")

@@ -124,6 +124,7 @@ class Setup:
     founding: Founding
     far_ms: int = 0
     is_local: bool = False   # nodes listen on their own address only
+    compatible_with: str = ""   # goes into the environment, since older programs would refuse the flag
 
     @property
     def manager_addrs(self) -> str:
@@ -138,10 +139,14 @@ class Setup:
     def manager_flags(self) -> list[str]:
         return ["--key_tags", "on"] if self.founding.has_tags else []
 
+    @property
+    def environment(self) -> dict[str, str]:
+        return {"MADKV_COMPATIBLE_WITH": self.compatible_with} if self.compatible_with else {}
+
     def cluster_variables(self) -> dict[str, str]:
         """The content of cluster.env, which systemd's units read."""
         return {"MANAGER_ADDRS": self.manager_addrs, "SERVER_RF": str(self.founding.replicas),
-                "SERVER_ADDRS": self.founding.servers, "MORE_FLAGS": " ".join(self.common_flags),
+                "SERVER_ADDRS": self.founding.servers, "MORE_FLAGS": " ".join(self.common_flags), **self.environment,
                 **({"MANAGER_FLAGS": " ".join(self.manager_flags)} if self.manager_flags else {})}
 
     def node_variables(self, name: str) -> dict[str, str]:

@@ -470,6 +470,9 @@ class Change(Situation):
             return "for the new version"
         if node.pid and self._has_lost_managers(name):
             return "for the managers' new addresses"
+        if node.pid and node.compatible_with != self.goal.compatible_with:
+            return (f"for compatible_with = {self.goal.compatible_with}" if self.goal.compatible_with
+                    else f"without compatible_with, which closes the way back to {node.compatible_with}")
         is_other = node.flags.get("far_ms", "0") != str(self.goal.far_ms)
         return f"for far_ms = {self.goal.far_ms}" if node.pid and is_other else ""
 

@@ -101,7 +101,8 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
                     self.purpose.rebuilds, hosts.lines.get("keys", 0),
                     credentials.cluster_of(hosts.keys) if hosts.keys else "",
                     self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "",
-                    self._keys_managers if self.purpose.founds_anew and self._was_empty else "")
+                    self._keys_managers if self.purpose.founds_anew and self._was_empty else "",
+                    compatible_with=hosts.settings.get("compatible_with", ""))
 
     @functools.cached_property
     def _keys_managers(self) -> str:
