@@ -131,7 +131,9 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
         first, *trial, rest, last = [heading for heading in sections("upgrading.md") if heading[0].isdigit()]
         with machines.loaded():
             reader.follow("upgrading.md", first, *trial)
-            reader.require_well("older_version")
+            reader.require_well("older_version", "way_back_open")
+            reader.follow("upgrading.md", rest)
+            reader.require_well("way_back_open")
             reader.follow("upgrading.md", "Going back")
             reader.require_well()
             reader.follow("upgrading.md", *trial, rest, last)
