@@ -2,7 +2,6 @@
  * that owner the applier's RESULT or the proposer's REFUSED. */
 #include "smr/api/api_state.h"
 
-
 /* --- tags ------------------------------------------------------------------------------------- */
 
 enum { FIRST_WATCH = 1 << 24 };

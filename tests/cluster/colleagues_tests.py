@@ -196,6 +196,9 @@ def test_upgraded_cluster_obeys_no_old_directory_and_neither_does_a_server_that_
         old_keys("remove", "leaked")
         machines.run("keys")
         use(new_tree)
+        machines.run("restart", "m.0")   # it enables the list of clients; only the server is to go back
+        machines.settings += "compatible_with = 0.2.0\n"
+        use(new_tree)
         machines.run("apply", "--yes")
         require("would add leaked" in machines.run("keys", stale, status=EXIT_FAILED), "no word on the old key")
         machines.run("stop")

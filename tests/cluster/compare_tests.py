@@ -257,7 +257,7 @@ def test_verify_finds_a_damaged_pair_that_no_client_reads(place):
 )
 def test_last_release(place, protocol):
     released = releases.programs(releases.FORMAT_8)
-    with place.cluster(protocol=protocol, build=released) as cluster:
+    with place.cluster(protocol=protocol, build=released, env={"MADKV_COMPATIBLE_WITH": "0.2.0"}) as cluster:
         cluster.build = None   # this version's monitor and clients
         for name in ("s0.0", "m.0", "s0.1", "m.1", "s0.2", "m.2"):
             put(cluster, name, 20)

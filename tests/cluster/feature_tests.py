@@ -16,9 +16,7 @@ from nodes import come_back, flags_of, restart, upgrade, wipe
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require, wait_level, wait_until
 
-FORMAT_6_FEATURES = 0xff   # WIRE_FEATURES_FORMAT_6
-FOUNDED_FEATURES = 0x18015ff  # WIRE_FEATURES_FOUNDED
-NOTES_FEATURE = 1 << 16   # the managers use it from the first backup on
+ALL_FEATURES = 0x1f7b5ff   # WIRE_FEATURES_KNOWN without WIRE_FEATURES_OF_MESSAGES
 
 
 def this_build() -> str:
@@ -54,8 +52,7 @@ def test_new_cluster_has_all_features_though_a_replica_was_never_up(place: Place
             once(flags, "--life", "1000", "put", "ticket", "valid")
             run("madkv-admin", [*flags, "backup", place.path("backup-" + protocol)]).succeeded()
             for name in ("m.0", "s0.1", "s1.1"):
-                used = FOUNDED_FEATURES | (NOTES_FEATURE if name == "m.0" else 0)
-                wait_features(cluster, name, figure(cluster, name, "api.features_known") & used)
+                wait_features(cluster, name, figure(cluster, name, "api.features_known") & ALL_FEATURES)
 
 
 @pytest.mark.cases(
@@ -101,7 +98,7 @@ def test_released_programs_leave_the_directories_of_a_new_cluster_as_they_are(pl
         for name in ("s0.0", "m.0"):
             end(cluster, name)
             run(cluster.topology.program(name), flags_of(cluster, name), build=released).refused(
-                EXIT_IDENTITY, "format 8" if name == "m.0" else "format 10", "nothing in it was changed")
+                EXIT_IDENTITY, "format 10", "nothing in it was changed")
             cluster.restart(name)
         require(once(flags, "incr", "visits") == b"2\n", "another sum")
 
@@ -140,8 +137,8 @@ def test_released_tools_back_up_a_new_cluster(place: Place) -> None:
             require(once(flags, "get", ONE) == b"7\n", f"{release}: the prefix is not back")
 
 
-def test_upgraded_group_takes_on_the_released_features_and_keeps_its_way_back(place: Place) -> None:
-    """No call asks for them. So a replica may be down at the first transaction, and return as commit 3015e02."""
+def test_upgraded_group_takes_on_all_features(place: Place) -> None:
+    """No call asks for them. So a replica may be down at the first transaction."""
     with place.cluster(1, 2, 3, protocol=local.MULTIPAXOS, build=releases.programs(releases.FORMAT_4)) as cluster:
         cluster.build = this_build()
         once(["--manager_addrs", cluster.manager_addrs], "put", ONE, "10")
@@ -152,11 +149,11 @@ def test_upgraded_group_takes_on_the_released_features_and_keeps_its_way_back(pl
             require(name == "m.0" or older == cluster.names[cluster.names.index(name):], f"older are {older}")
             upgrade(cluster, name)
         for name in cluster.servers:
-            wait_features(cluster, name, FORMAT_6_FEATURES)
+            wait_features(cluster, name, ALL_FEATURES)
         kill(cluster, "s1.2")
         with Adder(cluster.manager_addrs, "rel") as adder:
             require((said := adder.add(ONE, OTHER)) == "11 21\n", f"the transaction said {said!r}")
-        cluster.restart("s1.2", build=releases.programs(releases.FORMAT_6))
+        cluster.restart("s1.2")
         cluster.wait_healthy()
         wait_level(cluster, "s1")
 

@@ -26,7 +26,7 @@ def test_released_cluster_of_format_4_is_upgraded_under_load(place):
     upgrade_all(place, releases.FORMAT_4, local.MULTIPAXOS, False, is_small=True)
 
 
-def test_released_cluster_of_format_6_is_upgraded_under_load_and_a_server_goes_back(place):
+def test_released_cluster_of_format_6_is_upgraded_under_load(place):
     """Managers first."""
     upgrade_all(place, releases.FORMAT_6, local.MULTIPAXOS, True, is_small=True)
 

@@ -90,7 +90,7 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
             if not is_small:   # small ones run beside other tests
                 report_pause(load, began_ns)
             require_versions(cluster)
-            if release == releases.FORMAT_6:   # older ones do not open its directory any more
+            if release == releases.FORMAT_10:   # older ones lack features that the group uses by now
                 end(cluster, "s0.0")
                 cluster.restart("s0.0", build=released)
                 cluster.wait_healthy()

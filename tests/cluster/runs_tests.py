@@ -97,7 +97,8 @@ def test_replica_fetches_a_snapshot_of_runs(place: Place) -> None:
 def test_runs_of_the_last_release_are_merged_and_open_there_again(place: Place) -> None:
     """The replica goes back with runs that are merged in part."""
     released = releases.programs(releases.FORMAT_8)
-    with place.cluster(1, 1, 1, server_args=[*SMALL, "--allow_admin"], build=released) as cluster:
+    with place.cluster(1, 1, 1, server_args=[*SMALL, "--allow_admin"], build=released,
+                       env={"MADKV_COMPATIBLE_WITH": "0.2.0"}) as cluster:
         cluster.build = None
         writer = Writer(cluster)
         writer.write(PAIRS)
