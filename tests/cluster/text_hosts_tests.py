@@ -25,6 +25,7 @@ CAUSES = {
     "bad_list": "ssh 10.0.0.2 'echo nonsense >/etc/madkv/keys/clients'",
     "was_diverged": f"ssh 10.0.0.2 'mkdir {DATA}/s0.1/diverged'",
 }
+LOSE_A_KEY = "madkv-client put billing/1 due; madkv-admin backup last-night; madkv-client delete billing/1"
 
 
 class Reader:
@@ -75,7 +76,7 @@ def test_commands_of_the_runbook_run_and_mend_their_problems(place):
     """Entries without a cause run on a healthy cluster, which they must not harm."""
     with Machines(place, "abc") as machines:
         reader, typed = Reader(machines), set()
-        reader.type("madkv-client put billing/1 due; madkv-admin backup last-night; madkv-client delete billing/1")
+        reader.type(LOSE_A_KEY)
         for heading, text in sections("runbook.md").items():
             commands = script(text, reader.shells)
             if heading in CAUSES:
@@ -140,6 +141,7 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
         reader.require_well()
         reader.follow("credentials.md")
         reader.follow("monitoring.md")
+        reader.type(LOSE_A_KEY)
         reader.follow("runbook.md", "Refilling a replica",
                       *(heading for heading, text in sections("runbook.md").items() if "```sh systemd" in text))
         reader.require_well()
