@@ -68,6 +68,44 @@ def test_file_of_hosts_never_claims_success_for_other_nodes_than_its_own(place):
         require("backer.s0.0" in machines.shell("a", f"ls {place.path('disk')}").split(), "the old data are gone")
 
 
+@in_own_network
+def test_start_and_the_steps_of_the_runbook_work_beside_dead_machines(place):
+    with Machines(place, "abcd") as machines:
+        def start(dead, outcome):
+            said = machines.run("start", status=EXIT_FAILED)
+            require(all(f"host {machines.net.hosts[letter]} cannot be reached" in said for letter in dead)
+                    and said.endswith(f"; {outcome}\n"), said)
+            return said
+
+        def client(*words):
+            return run("madkv-client", ["--manager_addrs", machines.manager_addrs(), "--key_file",
+                                        place.path("keys/admin.key"), *words]).succeeded()
+        machines.lose("d")
+        machines.describe("abd", 1, "a")
+        start("d", "nothing was started")
+        require(machines.nodes_on("a") == 0 and not os.path.exists(place.path("keys")), "it founded a cluster")
+
+        machines.describe("abc", 1)
+        machines.run("start")
+        client("put", "fruit", "apple")
+        machines.run("stop")
+        machines.lose("a")
+        start("a", "the other hosts' nodes run")
+        require(client("get", "fruit") == "apple\n", "the pair is lost")
+        machines.run("log", "s0.1")
+        require("would lose its majority" in machines.run("restart", "s0.1", status=EXIT_FAILED), "not refused")
+        machines.run("stop", "s0.1", "--force")
+        machines.run("start", "s0.1")
+        machines.run("stop", "s0.1", "--force")
+        machines.shell("b", f"rm -r {place.path('disk')}/backer.s0.1")
+        require("it has no data" in start("a", "still down on the other hosts: s0.1"), "no reason")
+
+        machines.run("stop", status=EXIT_FAILED)
+        machines.lose("b")
+        require("majority lost" in start("ab", "the other hosts' nodes run"), "the state is not told")
+        require(machines.nodes_on("c") == 2, "the last machine's nodes do not run")
+
+
 def test_local_cluster_is_resized_takes_orders_and_ends_as_a_whole(place):
     """Also with a server that was started by hand. A variable that names another cluster is not ignored."""
     tree = built_tree(place.path("tree"))

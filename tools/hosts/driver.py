@@ -10,12 +10,12 @@ from collections.abc import Callable
 import planner
 from facts import WAITS, Failure, Goal, Kind, Step, View
 from lab import cluster as lab
-from layout import Setup, group_of, managers_of, seat_words, servers_of
+from layout import Setup, group_of, in_order, managers_of, seat_words, servers_of
 from state_file import State
 from survey import Site, Survey, admin_command
 
 PATIENCE_S = 90.0       # for a wait in which nothing advances
-ELECTION_S = 15.0       # for managers that were just started
+ELECTION_S = 15.0       # for groups that were just started
 HOSTS_AGAIN_S = 3.0     # between two looks at the hosts, while waiting for nodes
 FOLLOW_AGAIN_S = 10.0   # likewise, while a change of size goes on
 STALLED_LOOKS = 3       # of those, in a row: the monitor calls a change stalled after 60 s without progress
@@ -119,6 +119,18 @@ class Driver:
         self.remember(view, is_done=self.goal(view).may_change)
         return view
 
+    def start_reachable(self, view: View) -> View:
+        """Starts the nodes of the hosts that answer. The managers come first: they know where the servers belong."""
+        for choose in (managers_of, in_order):
+            if view.cluster and planner.PartialStart(self.goal(view), view).startable() and self.before_change():
+                view = self.survey.take()
+            names = [name for name in choose(planner.PartialStart(self.goal(view), view).startable())
+                     if (name, view.places[name].login) not in self.started]
+            if step := planner.PartialStart(self.goal(view), view).start(names):
+                self._on_hosts(step, view)
+                view = self._await_reachable(names)
+        return view
+
     def remember(self, view: View, is_done: bool = False) -> None:
         """Hosts that have left the description are kept in mind until their nodes have been stopped."""
         state = dataclasses.replace(self.site.state)
@@ -158,6 +170,16 @@ class Driver:
             time.sleep(PAUSE_S[1])
             view = self.survey.take(looks_at_hosts=False)
         return view
+
+    def _await_reachable(self, names: list[str]) -> View:
+        """Gives nodes that were just started the time of an election, to answer or end, and to catch up if they can."""
+        until = time.monotonic() + ELECTION_S
+        while True:
+            view = self.survey.take()
+            situation = planner.PartialStart(self.goal(view), view)
+            if time.monotonic() > until or not any(situation.is_starting(name) for name in names):
+                return view
+            time.sleep(PAUSE_S[1])
 
     @staticmethod
     def _why(step: Step, view: View) -> str:

@@ -16,7 +16,7 @@ import firewall
 import forecast
 import planner
 from credentials import ManagersSilent, texts_of
-from driver import FOLLOWS, Driver
+from driver import FOLLOWS, Driver, Ended
 from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step, View
 from hosts import Hosts, Usage, command_text
 from lab import cluster as lab
@@ -76,17 +76,23 @@ def changing(call: Call, driver: Driver, applies: bool = False) -> Iterator[Leas
         yield lease
 
 
-def first_view(driver: Driver, consequence: str) -> View:
+@contextlib.contextmanager
+def asking_hosts(consequence: str) -> Iterator[None]:
     """The hosts may have to build first."""
     if sys.stderr.isatty():
         print("asking the hosts...", end="\r", file=sys.stderr, flush=True)
     try:
-        return driver.survey.take()
+        yield
     except Failure as failure:
         raise Failure(f"{failure}; {consequence}") from failure
     finally:
         if sys.stderr.isatty():
             print("\033[K", end="", file=sys.stderr, flush=True)
+
+
+def first_view(driver: Driver, consequence: str) -> View:
+    with asking_hosts(consequence):
+        return driver.survey.take()
 
 
 def client_text(view: View) -> str:
@@ -214,21 +220,39 @@ def start_some(driver: Driver, view: View, names: list[str]) -> None:
     driver.await_answers(names)
 
 
+def start_reachable(call: Call, driver: Driver, view: View) -> str:
+    """Names the nodes that stay down on hosts that answer. Returns the outcome in words."""
+    view = driver.start_reachable(view)
+    situation = planner.PartialStart(driver.goal(view), view)
+    if not driver.started and not any(situation.is_up(name) or situation.has_data(name) for name in view.places):
+        return "nothing was started"
+    down = [name for name, place in view.places.items() if place.login in view.machines and not situation.is_up(name)]
+    for name in down:
+        login = view.places[name].login
+        if (name, login) in driver.started:
+            call.warn(str(Ended(name, view)))
+        elif situation.has_keys(login):
+            call.warn(f"{login}: {name} was not started: it has no data, and its group cannot give them to it now")
+        else:
+            call.warn(f"{login}: {name} was not started: its host gets the keys only when all hosts of the file answer")
+    if view.problem:
+        say(f"NOT HEALTHY: {view.problem}")
+    return f"still down on the other hosts: {' '.join(down)}" if down else "the other hosts' nodes run"
+
+
 def command_start(call: Call) -> int:
     site = SshSite(call.hosts, Purpose(prepares=True))
     names = call.nodes(site)
-    driver = Driver(site, Survey(site, needs_all=not names))
+    driver = Driver(site, Survey(site, needs_all=False))
     driver.report = say
     with changing(call, driver) as lease:
-        try:
-            view = first_view(driver, "nothing was started")
-        except Failure as failure:
-            others = [name for name, place in site.state.places.items()
-                      if isinstance(driver.survey.answers.get(place.login), Machine)]
-            if names or len(others) in (0, len(site.state.places)):
-                raise
-            raise Failure(f"{failure}; to start the nodes of the other hosts, name them: "
-                          + " ".join(in_order(others))) from failure
+        with asking_hosts("nothing was started"):
+            driver.survey.look_at_hosts()
+            missed = [why for login in site.logins if isinstance(why := driver.survey.answers[login], str)]
+            if not names and (len(missed) == len(site.logins) or site.strangers & set(site.logins)):
+                raise Failure("; ".join(missed))
+            driver.survey.needs_all = not names and not missed
+            view = driver.survey.take(looks_at_hosts=False)
         if not all(view.presence(name).pid for name in view.places):
             view = lease.hold_for(view)
             renew_lists(call, site, view)
@@ -238,6 +262,12 @@ def command_start(call: Call) -> int:
         for name, place in view.places.items():
             if pid := view.presence(name).pid:
                 say(f"{place.login}: {name} runs already, process {pid}")
+        if missed:
+            try:
+                outcome = start_reachable(call, driver, view)
+            except Failure as failure:
+                outcome = str(failure)
+            raise Failure("; ".join([*missed, outcome]))
         view = driver.converge(view, lambda *_: None)
         site.log_first_keys(view.places, lease.hold)
     say(f"up; to call it: {client_text(view)}")

@@ -23,12 +23,16 @@ from layout import (CHAIN, MANAGERS, Place, Places, addresses, counted, group_of
 
 def next_step(goal: Goal, view: View) -> Step | None:
     """Returns None if the goal is reached. Raises Failure if no safe step leads to it."""
-    for name, place in goal.places.items():
-        if place.login in view.machines and (why := view.machines[place.login].foreign.get(name)):
-            raise Situation(goal, view).refuse(why, name)
+    check_foreign(goal, view)
     if view.cluster is None:
         return Beginning(goal, view).next_step()
     return Change(goal, view, view.cluster).next_step()
+
+
+def check_foreign(goal: Goal, view: View) -> None:
+    for name, place in goal.places.items():
+        if place.login in view.machines and (why := view.machines[place.login].foreign.get(name)):
+            raise Situation(goal, view).refuse(why, name)
 
 
 def differences(goal: Goal, view: View) -> list[str]:
@@ -251,7 +255,7 @@ class Change(Situation):
         self.moved = [name for name in self.members if name in goal.places and not self.stays(name)]
 
     def next_step(self) -> Step | None:
-        self._check_file()
+        self.check_file()
         rules: list[Callable[[], Step | None]] = [
             self._copy_keys, self._take_partitions_back, self._take_managers_back, self._follow_disks, self._start,
             self._check_disks, self._replace_stopped, self._restart_useless, self._await_answers,
@@ -266,7 +270,7 @@ class Change(Situation):
 
     # -- what no step can mend
 
-    def _check_file(self) -> None:
+    def check_file(self) -> None:
         for name in self.view.answering:
             place = self.view.places[name]
             if place.login in self.view.machines and not self.view.presence(name).pid:
@@ -361,7 +365,7 @@ class Change(Situation):
         size = self.managers if group_of(name) == MANAGERS else self.replicas
         return name in self.moved or replica_of(name) >= size
 
-    def _must_start(self, name: str) -> bool:
+    def must_start(self, name: str) -> bool:
         if self.is_up(name) or self.view.places[name].login not in self.view.machines:
             return False
         if group_of(name) in self.cluster.retiring:
@@ -371,7 +375,7 @@ class Change(Situation):
         return self.has_data(name) or not self.is_lost(group_of(name))
 
     def _start(self) -> Step | None:
-        return self.start([name for name in in_order(self.view.places) if self._must_start(name)])
+        return self.start([name for name in in_order(self.view.places) if self.must_start(name)])
 
     def _await_answers(self) -> Step | None:
         return self.step(Kind.AWAIT_NODES, [name for name in self.members if self.is_up(name)
@@ -576,6 +580,47 @@ class Change(Situation):
             if other := self._occupant(name):
                 raise self.refuse(f"{name} cannot take a port of {other}; write other ports", name)
         return Step(kind, new, number)
+
+
+class PartialStart(Situation):
+    """Hosts of the file are unreachable. They may have the only data or the newest keys, so `start` founds no cluster
+    and copies no keys."""
+
+    def startable(self) -> list[str]:
+        """The stopped nodes that may start now."""
+        goal, view = self.goal, self.view
+        check_foreign(goal, view)
+        if view.cluster:
+            change = Change(goal, view, view.cluster)
+            change.check_file()
+            names = [name for name in in_order(view.places) if change.must_start(name)]
+        elif view.obstacle:
+            raise Failure(view.obstacle)
+        else:
+            names = [name for name in in_order(view.places)
+                     if self.has_data(name) and not view.presence(name).is_blank and not self.is_up(name)]
+        return [name for name in names if self.has_keys(view.places[name].login)]
+
+    def has_keys(self, login: str) -> bool:
+        """Returns true if the host needs no copy of the keys before its nodes start."""
+        holders = [place.login for name, place in self.view.places.items() if self.has_data(name)]
+        if not holders:
+            return False
+        own, model = self.view.machines[login], self.view.machines[self.strictest(holders)]
+        if model.key_mode == NONE:
+            return own.key_mode == NONE
+        if login in holders:
+            return bool(own.keys.cluster) and (own.key_mode, model.key_mode) != (NONE, REQUIRED)
+        return (own.key_mode, own.keys) == (model.key_mode, model.keys)
+
+    def is_starting(self, name: str) -> bool:
+        """Returns true if the node runs, and should get further without the nodes that do not."""
+        if name not in self.view.places or not self.is_up(name):
+            return False
+        group = group_of(name)
+        if sum(map(self.is_up, self.voters(group))) < self.needed(group):
+            return name not in self.view.answering
+        return name not in self.view.ready or group == MANAGERS and self.view.cluster is None
 
 
 def turn_of(name: str) -> tuple[bool, int]:

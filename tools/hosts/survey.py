@@ -102,10 +102,10 @@ class Survey:
         return view
 
     def look_at_hosts(self) -> None:
-        """A host that has left the description and was silent once is not waited for again."""
+        """A host that was silent once is asked again only if the command needs it."""
         earlier, identity = self.answers, self.site.state.identity
         self.answers = {login: said for login, said in earlier.items()
-                        if isinstance(said, str) and login not in self.site.logins}
+                        if isinstance(said, str) and not (self.needs_all and login in self.site.logins)}
         hosts = set(map(host_of, self.site.logins))
         self._look([*self.site.logins, *(login for login in [*self.site.state.logins, *earlier]
                                          if host_of(login) not in hosts)])

@@ -76,6 +76,22 @@ class PlanTest(unittest.TestCase):
     def test_a_cluster_that_is_as_the_file_says_needs_nothing(self):
         self.assertEqual(plan(founded(), THREE), [])
 
+    def test_start_beside_a_dead_host_takes_only_nodes_with_data_and_keys(self):
+        def startable(model):
+            model.lose("a")
+            goal = model.goal(THREE, may_change=False)
+            return " ".join(planner.PartialStart(goal, model.view(goal)).startable())
+        self.assertEqual(startable(Model()), "")
+        model = founded()
+        model.crash("s0.1")
+        model.crash("s1.1")
+        del model.machines["b"].nodes["s1.1"]
+        self.assertEqual(startable(model), "s0.1")
+        model.crash("m.2")
+        self.assertEqual(startable(model), "m.2 s0.1")
+        model.machines["b"].key_mode, model.machines["b"].keys = "none", Keys()
+        self.assertEqual(startable(model), "m.2")
+
     def test_new_hosts_get_keys_before_the_order_and_servers_after_it(self):
         self.assertEqual(plan(founded(), places_on("abcde", 2, 5)), [
             "copy the keys to d, e", "order 5 replicas for each partition", "start s0.3 s1.3 on d, s0.4 s1.4 on e",
