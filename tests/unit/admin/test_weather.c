@@ -345,6 +345,7 @@ static const struct command NEED_FIGURES[] = {
     {"backup %s/new", NULL, 1, false, true, false, judge_backup},
     {"checkpoint", NULL, 1, false, true, false, judge_checkpoint},
     {"transfer s0.1", NULL, 3, false, false, false, judge_transfer},
+    {"transfer m.0", NULL, 1, false, false, false, judge_nothing},
     {"prefer s0.1", NULL, 3, false, false, false, judge_nothing},
     {"replicas 1 --no_wait", NULL, 3, false, false, false, judge_replicas},
 };

@@ -148,8 +148,7 @@ static void refuse(struct weather *self, const struct path *path, const struct w
 static void leave_figures_out(struct weather *self, const struct path *path, struct frames *message)
 {
     struct wire_message head = head_of(message);
-    if (head.type != WIRE_MESSAGE_STATUS || head.sender.group == WIRE_GROUP_MANAGERS ||
-        self->told[path->front]++ >= PARTIAL_ANSWERS)
+    if (head.type != WIRE_MESSAGE_STATUS || self->told[path->front]++ >= PARTIAL_ANSWERS)
         return;
     assert(message->count == 2);
     zmq_msg_close(&message->frames[1]);

@@ -13,8 +13,8 @@ enum weather_kind {
     WEATHER_REFUSED, /* the node does not get the message, and seems to say that it is busy; to one
                         that no node refuses there is no answer */
     WEATHER_LATE, /* the next answer over that connection comes once the program has spoken again */
-    WEATHER_KINDS, /* how many of the above there are */
-    WEATHER_PARTIAL /* at no certain step: each server's next few answers to STATUS lack all figures */
+    WEATHER_KINDS,  /* how many of the above there are */
+    WEATHER_PARTIAL /* at no certain step: each node's next few answers to STATUS lack all figures */
 };
 
 struct weather;

@@ -13,13 +13,18 @@ enum { LOOK_AGAIN_MS = 50 }; /* the first pause while a group has no leader */
 
 /* --- what there is ---------------------------------------------------------------------------- */
 
+/* A manager whose applier is late answers without the number of managers. */
 static void learn_managers(const struct admin *admin, struct cluster *cluster)
 {
     struct client_survey survey = {admin->cluster, .status_ms = STATUS_MS, .skips_servers = true};
-    client_survey_ask(&survey);
+    struct retry retry = {.pause_ms = LOOK_AGAIN_MS,
+                          .deadline = client_clock() + STATUS_COMPLETE_MS * WIRE_MS};
+    struct client_managers list;
+    do {
+        client_survey_ask(&survey);
+        list = *client_core_managers(client_net_core(client_cluster_net(admin->cluster)));
+    } while (list.total == 0 && retry_wait(&retry));
     client_survey_free(&survey);
-    const struct client_managers list =
-        *client_core_managers(client_net_core(client_cluster_net(admin->cluster)));
     cluster->manager_count = list.total;
     for (wire_replica i = 0; i < list.total; i++) {
         wire_replica place = client_managers_place(&list, i);
@@ -83,6 +88,8 @@ void cluster_take_seat(const struct admin *admin, const struct cluster *cluster,
             return;
         }
     }
+    if (cluster->manager_count == 0)
+        wire_say_die(WIRE_EXIT_FAILED, "no manager said how many they are; repeat the command");
     wire_flags_fail(admin->program, NULL, given,
                     "a node of this cluster: m.0 to m.%u, or s0.0 to s%u.%u",
                     cluster->manager_count - 1u, groups - 1, cluster->shape.map.server_rf - 1u);
