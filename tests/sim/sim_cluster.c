@@ -5,6 +5,7 @@
 #include "manager/map_machine.h"
 #include "manager/shape.h"
 #include "server/store/kv_founding.h"
+#include "smr/applier/applier_state.h"
 #include "tests/sim/sim_truth.h"
 
 const char *const sim_first_addresses[SIM_REPLICAS_MAX] = {"h00:1", "h01:1", "h02:1", "h03:1",
@@ -240,11 +241,21 @@ static void follow_partition(struct sim *sim, const struct shape *state, uint32_
             all->servers[partition * all->server_rf + i].birth;
 }
 
+/* Grows with each command. An applier may end many steps in a row amid a batch, and the servers act
+ * on its answers meanwhile. */
+static uint64_t place_in_log(const struct sim_node *manager)
+{
+    const struct applier *applier = manager->roles.applier.self;
+    return applier->applied << 32 | (applier->open.bytes != NULL ? applier->open.moment.index : 0);
+}
+
 void sim_cluster_follow(struct sim *sim, const struct sim_node *manager)
 {
     const struct shape *state = map_machine_shape(manager->machine);
-    if (state->all.map.cluster == 0)
+    uint64_t *followed = &sim->groups[manager->group_index].agreement.followed;
+    if (state->all.map.cluster == 0 || place_in_log(manager) <= *followed)
         return;
+    *followed = place_in_log(manager);
     read_shape(sim, state);
     if (sim->admin.restore != NULL && map_machine_is_restoring(manager->machine))
         sim_restore_note_lock(sim);
