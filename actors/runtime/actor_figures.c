@@ -126,11 +126,25 @@ void actor_answer_status(struct actor *self, const struct wire_message *ask)
     wire_message_clear(&answer);
 }
 
+/* The actor that has the log cannot answer while its disk hangs, so the API reports the age of its
+ * round. Only the disk blocks that actor: in a flush, a read, or a look at the free space. */
+static void log_wait_figure(const struct actor *self, wire_time now, struct wire_writer *out)
+{
+    for (size_t i = 0; i < self->socket_count; i++) {
+        const struct actor *sibling = self->sockets[i].sibling;
+        if (sibling == NULL || sibling->log.ops == NULL)
+            continue;
+        wire_time began = actor_round_began(sibling);
+        wire_figure_number(out, "log.waiting_us", began < now ? (uint64_t)(now - began) : 0);
+    }
+}
+
 void actor_extend_status(struct actor *self, struct wire_message *status)
 {
     struct wire_writer figures = {0};
     wire_write_raw(&figures, buf_span(status->payload));
     shell_figures(self, clock_now(), &figures);
+    log_wait_figure(self, clock_now(), &figures);
     process_figures(&figures);
     wire_message_clear(status);
     status->payload = wire_writer_take(&figures);

@@ -4,10 +4,13 @@ import json
 import shutil
 from typing import Any
 
-from harness import EXIT_OK, EXIT_UNHEALTHY, in_own_network, run
+import pytest
+
+from harness import EXIT_OK, EXIT_UNHEALTHY, Skip, in_own_network, run
 from keys_tests import keyed_cluster, keys, make_keys, put
 from lab import cluster as local, network
 from lab.checks import Place, end, wait_until
+from lab.disks import Disks
 from lab.processes import read
 
 LIMIT_S = 90.0   # health gives a leader 10 s to reach another one
@@ -58,3 +61,24 @@ def test_leaders_that_reach_neither_each_other_nor_the_managers_are_named(place:
         wait_problems(cluster, ("misses_managers", "s1.0"), ("misses_partition", "s0.0"), ("misses_partition", "s1.0"))
         net.heal("s1.0")
         cluster.wait_healthy(LIMIT_S)
+
+
+@pytest.mark.parametrize("protocol", local.PROTOCOLS)
+def test_hung_disks_are_the_first_problems(place: Place, protocol: str) -> None:
+    """A follower's disk hangs, then the leader's too, and then that of the lone manager. No client calls."""
+    disks = Disks(place.path("disks"))
+    if disks.shim is None:
+        raise Skip("this build has no shim")
+    with place.cluster(1, 1, 3, disks=disks, protocol=protocol) as cluster:
+        def hang(*hung: str) -> None:
+            for name in cluster.topology.names:
+                disks.tell(name, "sync delay=3600000" if name in hung else "")
+            cluster.wait_for(f"with the hung disks {hung}", lambda status: set(hung) == {
+                problem["node"] for problem in status["problems"][:len(hung)] if problem["problem"] == "disk_stalls"})
+        leader = cluster.leader("s0")
+        follower = "s0.1" if leader != "s0.1" else "s0.2"
+        hang(follower)
+        hang(follower, leader)
+        hang("m.0")   # alone: without its map, the monitor finds no servers
+        disks.tell("m.0")
+        cluster.wait_healthy()

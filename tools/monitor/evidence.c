@@ -9,6 +9,7 @@ enum {
     WRITE_MS = 3000,  /* an empty command may take so long ... */
     FOLLOW_MS = 1500, /* ... and then a follower so long to apply it and compare its state */
 };
+enum { STALL_US = 1000000 }; /* a shorter wait for the disk is no problem */
 
 bool evidence_is_offered(const struct picture_replica *replica)
 {
@@ -56,6 +57,27 @@ void evidence_judge(struct picture_group *group)
     }
 }
 
+/* Up to version 0.4.0 only a leader tells its wait, in the proposer's figure. */
+uint64_t evidence_disk_stall_us(const struct picture_replica *replica)
+{
+    uint64_t of_log = picture_figure(replica, "log.waiting_us").value;
+    uint64_t of_leader = picture_figure(replica, "proposer.commit_outstanding_us").value;
+    uint64_t longest = of_log > of_leader ? of_log : of_leader;
+    return longest >= STALL_US ? longest : 0;
+}
+
+/* In an idle group, the empty command may be the first write that meets a hung disk. */
+static bool may_stall_soon(const struct picture_group *group)
+{
+    for (wire_replica r = 0; r < group->replica_count; r++) {
+        const struct picture_replica *replica = &group->replicas[r];
+        if (replica->is_vote_unknown && picture_figure(replica, "log.waiting_us").value != 0 &&
+            evidence_disk_stall_us(replica) == 0)
+            return true;
+    }
+    return false;
+}
+
 static bool waits_for_evidence(const struct picture_group *group)
 {
     const struct picture_replica *leader = picture_best(group);
@@ -78,7 +100,7 @@ static bool waits_for_evidence(const struct picture_group *group)
 bool evidence_is_on_its_way(const struct picture *picture)
 {
     for (size_t g = 0; g < picture->group_count; g++) {
-        if (waits_for_evidence(&picture->groups[g]))
+        if (waits_for_evidence(&picture->groups[g]) || may_stall_soon(&picture->groups[g]))
             return true;
     }
     return false;

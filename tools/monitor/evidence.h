@@ -12,6 +12,8 @@ bool evidence_is_offered(const struct picture_replica *replica);
 void evidence_judge(struct picture_group *group);
 /* Returns true if some evidence is missing that has not had its time yet. */
 bool evidence_is_on_its_way(const struct picture *picture);
+/* Returns how long the replica has waited for its disk, if that is a second or more. Else 0. */
+uint64_t evidence_disk_stall_us(const struct picture_replica *replica);
 /* Returns true if both are up, and one of them has found that their data differ. */
 bool evidence_differs(const struct picture_replica *one, const struct picture_replica *other);
 /* Returns a slot at which the replica has other data than *peer, unless a majority without copies agrees with it.

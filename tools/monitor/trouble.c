@@ -16,7 +16,6 @@
 enum {
     ROOM_BYTES_MIN = 64 << 20, /* a replica with less room gets a notice, and so does one ... */
     ROOM_SHARE = 4,            /* ... that cannot grow by such a part of its data beyond that */
-    STALL_US = 1000000,        /* a leader that waits so long for its own disk is named */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
     DETOUR_MS = 3000,   /* a shorter detour may come from a few lost packets */
@@ -355,9 +354,9 @@ static bool replica_has_little_room(const struct subject *of, char text[PICTURE_
 static bool replica_waits_for_disk(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char age[WORDS_BYTES];
-    struct picture_number waits = picture_figure(of->replica, "proposer.commit_outstanding_us");
-    return waits.value >= STALL_US && say(text, "%s has waited for its disk for %s", of->name,
-                                          words_age(age, waits.value / 1000));
+    uint64_t wait_us = evidence_disk_stall_us(of->replica);
+    return wait_us != 0 &&
+           say(text, "%s has waited for its disk for %s", of->name, words_age(age, wait_us / 1000));
 }
 
 static bool replica_is_outdated(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -420,6 +419,7 @@ static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE
     bool is_slow =
         picture_text(of->replica, "slow.part", &part) && !span_equal(part, span_text("network"));
     return of->replica->in_chain && !of->replica->whole && of->replica->votes &&
+           evidence_disk_stall_us(of->replica) == 0 &&
            say(text, "%s is %s its chain", of->name,
                is_slow ? "too slow to be in" : "catching up to rejoin");
 }
@@ -465,7 +465,7 @@ static bool replica_has_other_key(const struct subject *of, char text[PICTURE_RE
            say(text, "%s has another cluster.key than %s: they share no key", of->name, other);
 }
 
-/* Though both are up. */
+/* Though both are up. A peer that waits for its disk answers nothing, whatever the network does. */
 static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char other[WIRE_NODE_TEXT_MAX], figure[WIRE_FIGURE_NAME_MAX];
@@ -473,6 +473,7 @@ static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_RE
          peer++) {
         snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);
         if (of->group->replicas[peer].state == PICTURE_UP &&
+            evidence_disk_stall_us(&of->group->replicas[peer]) == 0 &&
             !compare_share_no_key(of->replica, &of->group->replicas[peer]) &&
             picture_figure(of->replica, figure).value >= PICTURE_SILENCE_MS)
             return say(text, "%s hears nothing from %s: see its log", of->name,

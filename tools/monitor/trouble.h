@@ -15,7 +15,7 @@
 /* The worst first: X(NAME, word in JSON and metrics, whether it is of one replica,
  * function that finds it, what to do).
  * What hides the cluster from this program comes first. Then groups that do not work come before
- * replicas that are missing from those that do. */
+ * replicas that are missing from those that do. A cause that may stop a group precedes STOPPED. */
 #define TROUBLES(X)                                                                                \
     X(KEY_REFUSED, "key_refused", true, replica_refuses_key,                                       \
       "give a key that it lists with --key_file, or none if it has no keys")                       \
@@ -36,6 +36,8 @@
       "delete pairs, add a partition, or free space on these disks; it continues")                 \
     X(OTHER_KEY, "other_key", true, replica_has_other_key,                                         \
       "give all nodes the same cluster.key, and restart those that had another one")               \
+    X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
+      "look for what else uses its disk, or replace the disk")                                     \
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \
@@ -66,8 +68,6 @@
       "free space on its disk or raise its quota; else delete the newest pairs")                   \
     X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
       "delete pairs, add a partition, or free space on its disk; it continues")                    \
-    X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
-      "look for what else uses its disk, or replace the disk")                                     \
     X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
       "start the others of its group; its log says what it waits for")                             \
     X(STATE_LOST, "state_lost", true, replica_lost_state,                                          \

@@ -4,6 +4,7 @@
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
 #include "tools/monitor/compare.h"
+#include "tools/monitor/evidence.h"
 #include "tools/monitor/outage.h"
 #include "tools/monitor/view/render.h"
 #include "tools/monitor/trouble.h"
@@ -418,6 +419,28 @@ TEST_EACH(test_engine_is_down_only_after_a_load_has_failed, ENGINES)
     struct picture *picture = picture_with_engine();
     ck_assert_uint_eq(picture->trouble_count, ENGINES[_i].troubles);
     ck_assert_uint_eq(picture->notice_count, ENGINES[_i].notices);
+    picture_free(&picture);
+}
+
+TEST(test_hung_disk_precedes_its_effects_and_blames_no_network)
+{
+    depose_leader();
+    cut_link();
+    say(S01, "log.waiting_us", 14000000);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->trouble_count, 2);
+    ck_assert_int_eq(picture->troubles[0].kind, TROUBLE_DISK_STALLS);
+    ck_assert_int_eq(picture->troubles[1].kind, TROUBLE_NO_LEADER);
+    picture_free(&picture);
+}
+
+TEST_LOOP(test_monitor_asks_again_until_a_wait_for_the_disk_is_a_stall, 0, 2)
+{
+    wire_writer_clear(&canned.answers[S02].figures);
+    say(S02, "log.waiting_us", _i == 0 ? 999999 : 1000000);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert(evidence_is_on_its_way(picture) == (_i == 0));
+    ck_assert(picture->healthy == (_i == 0));
     picture_free(&picture);
 }
 
