@@ -78,7 +78,8 @@ const char *picture_group_title(uint32_t group, char text[WIRE_NODE_TEXT_MAX])
 
 const char *picture_leader_name(const struct picture_group *group, char text[WIRE_NODE_TEXT_MAX])
 {
-    return group->has_leader ? wire_node_text(group->id, group->leader, text) : "none";
+    bool is_known = group->has_leader || group->has_unseen_leader;
+    return is_known ? wire_node_text(group->id, group->leader, text) : "none";
 }
 
 /* --- figures ------------------------------------------------------------------------------- */
@@ -226,6 +227,27 @@ static void find_leader(struct picture_group *group)
     }
 }
 
+/* A replica may name a dead leader for long, so it must also have heard from that leader lately. */
+static void find_unseen_leader(struct picture_group *group)
+{
+    char figure[WIRE_FIGURE_NAME_MAX];
+    for (wire_replica r = 0; r < group->replica_count && !group->has_leader; r++) {
+        const struct picture_replica *replica = &group->replicas[r];
+        const struct wire_ballot ballot = replica->ballot;
+        if (replica->role != PICTURE_ROLE_FOLLOWER || ballot.round != group->leader_round ||
+            !picture_figure(replica, "proposer.leader_replica").known ||
+            ballot.replica >= group->replica_count ||
+            group->replicas[ballot.replica].state != PICTURE_SILENT)
+            continue;
+        snprintf(figure, sizeof figure, "peer_%u.silent_ms", ballot.replica);
+        struct picture_number silence = picture_figure(replica, figure);
+        if (silence.known && silence.value < PICTURE_SILENCE_MS / 2) {
+            group->has_unseen_leader = true;
+            group->leader = ballot.replica;
+        }
+    }
+}
+
 static void find_bars(struct picture_group *group)
 {
     for (wire_replica r = 0; r < group->replica_count; r++) {
@@ -348,6 +370,8 @@ static void fill_group(struct picture_group *group, const char **addresses,
     find_electorate(group);
     evidence_judge(group);
     count_spares(group);
+    if (!group->majority_lost)
+        find_unseen_leader(group);
 }
 
 /* --- the whole ----------------------------------------------------------------------------- */

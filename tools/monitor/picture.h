@@ -97,7 +97,8 @@ struct picture_group {
     bool is_unseen;                /* this program cannot tell whether the group works */
     enum picture_evidence takes_writes; /* an empty command has just passed */
     bool has_leader;               /* somebody says it leads */
-    wire_replica leader;           /* who, by the highest ballot; if has_leader */
+    bool has_unseen_leader;        /* its leader answers a follower, but not this program */
+    wire_replica leader;           /* who, by the highest ballot; if one of these two is true */
     uint64_t leader_round;         /* of the newest ballot anybody knows */
     struct picture_number chosen;  /* the highest anybody knows */
     struct picture_number applied; /* by the leader, else the highest */

@@ -162,7 +162,15 @@ static bool group_lacks_leader(const struct subject *of, char text[PICTURE_REASO
             return false;
     }
     return !of->group->has_leader && !of->group->majority_lost && !of->group->is_unseen &&
-           say(text, "%s: no leader", of->name);
+           !of->group->has_unseen_leader && say(text, "%s: no leader", of->name);
+}
+
+static bool leader_is_unseen(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char leader[WIRE_NODE_TEXT_MAX];
+    return of->group->has_unseen_leader &&
+           say(text, "%s does not answer this machine, but its group still follows it",
+               picture_leader_name(of->group, leader));
 }
 
 static bool group_passes_no_write(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -224,7 +232,8 @@ static bool group_keeps_keys(const struct subject *of, char text[PICTURE_REASON_
     uint64_t keys = picture_figure(best, "deals.oldest_home_keys").value;
     const struct picture_group *other =
         picture_group(of->picture, home.value); /* NULL: not asked */
-    bool led = other == NULL || (other->has_leader && !other->majority_lost);
+    bool led =
+        other == NULL || other->has_unseen_leader || (other->has_leader && !other->majority_lost);
     struct span first;
     char key[32];
     /* The age is in log time, which stands still while the partition is idle. */

@@ -41,6 +41,8 @@
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \
+    X(LEADER_UNSEEN, "leader_unseen", false, leader_is_unseen,                                     \
+      "if it goes on, check the network from this machine to that leader")                         \
     X(DIVERGED, "diverged", true, replica_differs,                                                 \
       "start all its group; if this stays, name the right replica with 'madkv-admin keep'")        \
     X(STRANDED, "stranded", true, replica_is_stranded,                                             \

@@ -90,6 +90,12 @@ static void depose_leader(void)
     canned_say(&canned, S01, "asking", 4, 1, 120, 120);
 }
 
+static void hide_leader(void)
+{
+    canned_silence(&canned, S01);
+    say(S02, "peer_1.silent_ms", 2000);
+}
+
 static void go_back(void)
 {
     say(S02, "acceptor.doubt", WIRE_DOUBT_OUTDATED);
@@ -315,6 +321,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
     [TROUBLE_STOPPED] = silence_majority,
     [TROUBLE_NO_LEADER] = depose_leader,
+    [TROUBLE_LEADER_UNSEEN] = hide_leader,
     [TROUBLE_NO_ADDRESS] = lack_address,
     [TROUBLE_NO_MAP] = lack_map,
     [TROUBLE_SILENT] = silence_one,
@@ -420,6 +427,22 @@ TEST_EACH(test_engine_is_down_only_after_a_load_has_failed, ENGINES)
     ck_assert_uint_eq(picture->trouble_count, ENGINES[_i].troubles);
     ck_assert_uint_eq(picture->notice_count, ENGINES[_i].notices);
     picture_free(&picture);
+}
+
+TEST_LOOP(test_silent_leader_counts_only_while_a_follower_hears_it, 0, 2)
+{
+    const bool is_heard = _i == 0;
+    struct wire_writer out = {0};
+    canned_silence(&canned, S01);
+    say(S02, "peer_1.silent_ms", is_heard ? 4999 : 5000);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->trouble_count, 2);
+    ck_assert(picture->troubles[0].kind == (is_heard ? TROUBLE_LEADER_UNSEEN : TROUBLE_NO_LEADER));
+    ck_assert_int_eq(picture->troubles[1].kind, TROUBLE_SILENT);
+    render_metrics(picture, &out);
+    assert_has(&out, is_heard ? "has_leader{group=\"s0\"} 1" : "has_leader{group=\"s0\"} 0");
+    picture_free(&picture);
+    wire_writer_free(&out);
 }
 
 TEST(test_hung_disk_precedes_its_effects_and_blames_no_network)

@@ -47,7 +47,8 @@ struct group_metric {
 static struct group_metric group_metric(const struct picture_group *group, size_t index)
 {
     const struct group_metric metrics[] = {
-        {"madkv_group_has_leader", "1: the group has a leader.", group->has_leader},
+        {"madkv_group_has_leader", "1: the group has a leader.",
+         group->has_leader || group->has_unseen_leader},
         {"madkv_group_can_lose_replicas", "Replicas that may still fail before the group stops.",
          group->can_lose},
         {"madkv_group_stopped", "1: too few replicas are up to go on.", group->majority_lost},
