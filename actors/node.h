@@ -120,7 +120,7 @@ struct node_flags {
      .on = &(flags).allow_admin}
 #define NODE_LOSS_FLAG(flags) \
     {.name = "accept_data_loss", \
-     .help = "start even if a replica alone in its group lost its data, or one that lost its disk cannot " \
+     .help = "start even if a group's only voter lost its data, or a replica that lost its disk cannot " \
              "reach its own listed address", \
      .is_unstored = true, \
      .on = &(flags).accept_data_loss}

@@ -31,6 +31,19 @@ static void begin(struct shape *shape, uint32_t partition, const struct wire_pla
     shape->seatings[partition].electorate = next;
 }
 
+static void settle(struct shape *shape, const struct wire_electorate_call *call)
+{
+    struct seating *seating = &shape->seatings[call->partition];
+    uint32_t disk = registered(shape, call->partition, 0)->generation;
+    if (wire_electorate_lost_only_voter(&seating->electorate, disk)) {
+        if (call->electorate.disks[0] != disk)
+            return;
+        seating->electorate.disks[0] = disk;
+    }
+    seating->retiring = seating->electorate.before;
+    seating->electorate.before = 0;
+}
+
 static void take_step(struct shape *shape, const struct wire_electorate_call *call)
 {
     struct wire_plan plan = shape_plan(shape, call->partition);
@@ -39,8 +52,7 @@ static void take_step(struct shape *shape, const struct wire_electorate_call *ca
     if (call->op == WIRE_ELECTORATE_BEGIN && may_begin(shape, call, &plan)) {
         begin(shape, call->partition, &plan);
     } else if (call->op == WIRE_ELECTORATE_SETTLE && is_newest && plan.electorate.before != 0) {
-        seating->retiring = plan.electorate.before;
-        seating->electorate.before = 0;
+        settle(shape, call);
     } else if (call->op == WIRE_ELECTORATE_RETIRE && is_newest) {
         seating->retiring = 0;
     }
@@ -105,6 +117,15 @@ bool electorates_spare(const struct shape *shape, uint32_t partition, wire_repli
            (plan.seats == 1 || !wire_plan_is_only_voter(&plan, replica));
 }
 
+bool electorates_spare_only_voter(const struct shape *shape, const struct wire_map_call *call)
+{
+    struct wire_plan plan = shape_plan(shape, call->partition);
+    return shape->all.map.protocol != WIRE_PROTOCOL_CHAIN && call->replica == 0 &&
+           call->stamp == wire_electorate_stamp(&plan.electorate) &&
+           wire_electorate_keepers(&plan.electorate) == 1 &&
+           (plan.electorate.before != 0 || plan.wish == 1);
+}
+
 void electorates_note_new_disk(struct shape *shape, uint32_t partition, wire_replica replica)
 {
     struct wire_plan plan = shape_plan(shape, partition);
@@ -119,5 +140,7 @@ void electorates_note_new_disk(struct shape *shape, uint32_t partition, wire_rep
             *birth = (struct wire_birth){.generation = birth->generation + 1};
         next.disks[i] = birth->generation;
     }
+    if (plan.seats > plan.wish) /* the retiring seats must not follow the new history */
+        shape->seatings[partition].retiring = 0;
     shape->seatings[partition].electorate = next;
 }

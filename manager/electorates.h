@@ -10,6 +10,10 @@
  *
  * A command about another electorate changes nothing, so each may come late or twice.
  *
+ * No disk is replaced during a change, except that of an only voter, without which the change cannot
+ * end. Its server judges whether that loses writes, so its REGISTER names the electorate that it has
+ * judged. SETTLE then counts only from a leader that knows the new disk, and names that disk.
+ *
  * A chain has no votes. Its electorate follows the operator's order, and is settled once the chain
  * has exactly the ordered members. */
 #ifndef MADKV_MANAGER_ELECTORATES_H
@@ -29,6 +33,8 @@ void electorates_follow_chains(struct shape *shape, const struct chains *chains)
 
 /* Returns true if a new disk may replace the seat's registered disk now. */
 bool electorates_spare(const struct shape *shape, uint32_t partition, wire_replica replica);
+/* The same for a REGISTER with a stamp. */
+bool electorates_spare_only_voter(const struct shape *shape, const struct wire_map_call *call);
 /* Call it after a new disk has replaced the seat's old one. If the seat was the only voter, the
  * group begins anew: the other seats' disks hold another history, so a new electorate makes them
  * out of date. */

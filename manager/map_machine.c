@@ -130,7 +130,8 @@ static enum wire_map_verdict register_birth(struct map_machine *self,
     struct wire_birth *known = &map->servers[call->partition * map->server_rf + call->replica].birth;
     self->chains.replicas = shape_replicas(&self->shape);
     if (call->birth.generation > known->generation &&
-        electorates_spare(&self->shape, call->partition, call->replica) &&
+        (call->stamp != 0 ? electorates_spare_only_voter(&self->shape, call)
+                          : electorates_spare(&self->shape, call->partition, call->replica)) &&
         chains_spare(&self->chains, map, call->partition, call->replica)) {
         *known = call->birth;
         electorates_note_new_disk(&self->shape, call->partition, call->replica);
@@ -252,6 +253,14 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
     wire_map_free(&shown);
 }
 
+static bool replaces_only_voter(struct span body)
+{
+    struct wire_map_call call;
+    bool does = wire_map_call_decode(body, &call) == WIRE_OK && call.stamp != 0;
+    wire_map_call_free(&call);
+    return does;
+}
+
 /* The features without which a command in the log changes nothing. */
 static uint64_t needed_to_apply(struct span body)
 {
@@ -282,6 +291,8 @@ static uint64_t needed_to_apply(struct span body)
         return of_note.op == WIRE_NOTE_ASK ? 0 : WIRE_FEATURE_NOTES;
     if (wire_origin_decode(body, &origin) == WIRE_OK)
         return WIRE_FEATURE_ORIGIN;
+    if (replaces_only_voter(body))
+        return WIRE_FEATURE_ONLY_VOTER;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
     return moves ? WIRE_FEATURE_SEATS : 0;
 }
@@ -611,7 +622,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
                     WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN |
-                    WIRE_FEATURE_DATES,
+                    WIRE_FEATURE_DATES | WIRE_FEATURE_ONLY_VOTER,
         .describe = map_describe,
         .name_order = order_text_write,
         .summarize = map_summarize,

@@ -8,6 +8,7 @@
 #include "server/store/kv_founding.h"
 #include "smr/applier/image.h"
 #include "smr/config.h"
+#include "wire/log/feature.h"
 
 enum { NO_TIMEOUT = -1 };
 
@@ -42,6 +43,13 @@ static wire_incarnation incarnation_of(const struct joiner *self)
     return self->shape.lifecycles[self->flags.partition].incarnation;
 }
 
+/* Returns true if the group changes from or to one replica, and this is that one. */
+static bool is_needed_for_change(const struct joiner *self)
+{
+    return self->flags.replica == 0 && !is_in_chain(self) &&
+           wire_electorate_needs_only_voter(&self->plan.electorate);
+}
+
 static void take_shape(struct joiner *self)
 {
     const struct join_flags *flags = &self->flags;
@@ -65,7 +73,7 @@ static bool take_plan(struct joiner *self)
     else
         self->plan = self->result.plan;
     assert(electorate->voters != 0);
-    bool asks_before = electorate->before != 0 && !is_in_chain(self);
+    bool asks_before = electorate->before != 0 && !is_in_chain(self) && !is_needed_for_change(self);
     self->seats = asks_before ? electorate->before : wire_electorate_seats(electorate);
     return true;
 }
@@ -235,7 +243,8 @@ static enum join_task judge_seat(struct joiner *self)
         return accept_loss(self);
     if (self->seats > self->shape.map.server_rf) /* the group has grown since the shape was read */
         return look_again(self);
-    if (electorate->before != 0 && !is_in_chain(self) && !self->said_changing) {
+    if (electorate->before != 0 && !is_in_chain(self) && !is_needed_for_change(self) &&
+        !self->said_changing) {
         smr_out_warn(&self->lines,
                      "recovering: this replica lost its disk, and returns once its group has "
                      "changed from %u to %u replicas; if that needs the lost disk, save the data "
@@ -293,6 +302,47 @@ static void say_waiting(struct joiner *self)
     self->said_waiting = true;
 }
 
+static void say_loss(struct joiner *self)
+{
+    const struct wire_electorate *electorate = &self->plan.electorate;
+    smr_out_warn(&self->lines,
+                 "recovering: this replica lost its disk while its group changes from %u to %u "
+                 "replicas, and only that disk may hold the newest writes; %s",
+                 electorate->before, electorate->voters,
+                 self->flags.accept_data_loss
+                     ? "they are lost, as --accept_data_loss allows"
+                     : "start it on that disk, or give --accept_data_loss to go on with the "
+                       "others' data");
+    self->said_loss = true;
+}
+
+/* Returns true if the keeper will find its witnesses (smr/keeper/only_voter.c). */
+static bool find_witnesses(struct joiner *self)
+{
+    const struct wire_electorate *electorate = &self->plan.electorate;
+    unsigned unpromised = 0;
+    wire_replica missing = 0;
+    for (wire_replica i = self->seats - 1; i > 0; i--) {
+        uint64_t known = joiner_peer_figure(self, i, "api.features_known");
+        uint64_t round = joiner_peer_figure(self, i, "acceptor.promised_round");
+        if (remembers(self, i) && (known & WIRE_FEATURE_ONLY_VOTER) != 0)
+            unpromised += wire_electorate_is_after(electorate, round);
+        else
+            missing = i;
+    }
+    if (wire_electorate_rules_out_loss(electorate, unpromised))
+        return true;
+    if (missing != 0 && !self->said_waiting)
+        smr_out_warn(&self->lines,
+                     "recovering: this replica lost its disk while its group changes, and needs "
+                     "the others to be up, vote and run this version; waiting for replica %u first",
+                     missing);
+    self->said_waiting |= missing != 0;
+    if (missing == 0 && !self->said_loss)
+        say_loss(self);
+    return missing == 0 && self->flags.accept_data_loss;
+}
+
 /* A registration puts the earlier disk out of date for good, so it waits until the group does not
  * miss that disk. If all replicas were started on wrong directories, the right ones stay good.
  *
@@ -318,7 +368,9 @@ static enum join_task count_peers(struct joiner *self)
     bool is_awaited = self->marks.has_gone_back && count < peers_needed(self) &&
                       count == refilled && outdated + refilled >= smr_quorum(self->seats);
     self->are_peers_ready = count >= peers_needed(self) || is_awaited;
-    if (!self->are_peers_ready && !self->said_waiting)
+    if (is_needed_for_change(self))
+        self->are_peers_ready = find_witnesses(self);
+    else if (!self->are_peers_ready && !self->said_waiting)
         say_waiting(self);
     return self->flags.accept_data_loss ? await_peers(self)
                                         : then(self, JOIN_FIND_SELF, await_peers);
@@ -404,11 +456,27 @@ static enum join_task register_birth(struct joiner *self)
                                         .incarnation = incarnation_of(self),
                                         .is_quepaxa = self->flags.protocol == WIRE_PROTOCOL_QUEPAXA,
                                         .has_tags = self->shape.founded_tags};
+    bool has_followers = !is_in_chain(self) && self->plan.seats > self->plan.wish &&
+                         wire_plan_is_only_voter(&self->plan, self->flags.replica);
+    if (join_had_disk(self) && (is_needed_for_change(self) || has_followers))
+        self->call.stamp = wire_electorate_stamp(&self->plan.electorate);
     return ask(self, JOIN_REGISTER, NO_TIMEOUT, hear_verdict);
+}
+
+static enum join_task await_upgrade(struct joiner *self)
+{
+    if (!self->said_old_managers)
+        smr_out_warn(&self->lines,
+                     "recovering: this replica lost its disk while its group changes, "
+                     "and returns once the managers' upgrade is finished");
+    self->said_old_managers = true;
+    return then(self, JOIN_PAUSE, look_again);
 }
 
 static enum join_task hear_verdict(struct joiner *self)
 {
+    if (self->result.error == WIRE_MALFORMED && self->call.stamp != 0)
+        return await_upgrade(self);
     if (join_refuses_answer(self))
         return JOIN_REFUSE;
     self->has_caught_up = false; /* a refusal may last long */

@@ -18,7 +18,8 @@
  *
  * A later disk of a seat serves, but votes only after its peers have told it what the earlier disk
  * may have promised (smr/keeper/birth.c). A chain takes it as a new member (manager/chains.h). A
- * group's only voter has no peer to ask, so its operator must accept the loss. */
+ * group's only voter has no peer to ask, so its operator must accept the loss. During a change
+ * from or to one replica its peers hold some or all of its data (smr/keeper/only_voter.c). */
 #ifndef MADKV_SERVER_JOINER_H
 #define MADKV_SERVER_JOINER_H
 
@@ -106,6 +107,7 @@ struct joiner {
     bool has_caught_up;                          /* CATCH_UP is done */
     bool are_peers_ready;                        /* they can do without the earlier disk */
     bool said_changing, said_waiting, said_not_found; /* each warning comes once */
+    bool said_loss, said_old_managers;                /* likewise */
 };
 
 void joiner_init(struct joiner *self, const struct join_flags *flags, uint64_t seed);

@@ -139,7 +139,14 @@ bool join_refuses_loss(struct joiner *self)
                            "this replica, alone in its group, has lost the log that says which "
                            "hash slots have moved; set --backer_path to its old directory, or "
                            "restore a backup into a new cluster");
-    if (self->plan.seats > 1)
+    if (self->plan.wish == 1 && self->plan.seats > 1 && !self->flags.accept_data_loss)
+        return join_refuse(self, WIRE_EXIT_IDENTITY,
+                           "this replica has become the only voter of its group, and served before "
+                           "from another directory than '%s'; set --backer_path to that directory; "
+                           "else save what the other replicas hold with madkv-admin salvage, or "
+                           "give --accept_data_loss to lose all the partition's data",
+                           join_path(self));
+    if (self->plan.wish > 1)
         return join_refuse(self, WIRE_EXIT_IDENTITY,
                            "this replica is the only voter of its group, and served before from "
                            "another directory than '%s'; set --backer_path to that directory; else "

@@ -41,7 +41,8 @@
  * Where the number of replicas changes, "the others" are the voters of the newest settled electorate. The next one must
  * name the new disk, or be settled itself before anybody is asked: else the old disk may have voted among seats that are
  * not asked. A manager always waits until it is settled, and then takes a generation from that electorate's own range, since
- * the new voters may not have heard of all its earlier disks. So does a manager that joins a group.
+ * the new voters may not have heard of all its earlier disks. So does a manager that joins a group. A change from or to
+ * one replica cannot be settled without replica 0; only_voter.c has the rules for its new disk.
  *
  * Answers are collected in memory: a process that dies before it may vote begins anew. */
 #include "smr/keeper/keeper_state.h"
@@ -188,7 +189,7 @@ static void answer_birth(struct keeper *self, const struct wire_message *m, enum
     n->birth_known.nonce = m->sender.birth.nonce;
     n->birth_known.recorded = birth_equal(*known, m->sender.birth);
     n->birth_known.generation = known->generation;
-    n->birth_known.votes = self->votes;
+    n->birth_known.votes = self->votes && !only_voter_is_new(self);
     n->birth_known.promised = self->hard.promised;
     n->birth_known.highest = self->highest;
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
@@ -351,6 +352,11 @@ void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
             admit(self, out);
         return;
     }
+    if (only_voter_is_new(self)) {
+        if (only_voter_prepare(self, now, out))
+            admit(self, out);
+        return;
+    }
     if (!self->adopted && may_ask(self) && count_answers(self, true) >= others_needed(self))
         adopt(self, now, out);
     if (self->adopted && self->hard.chosen >= self->wanted && now >= self->helps_after)
@@ -408,6 +414,8 @@ void birth_wake(struct keeper *self, wire_time now, struct smr_out *out)
         birth_show(self, i, out);
         shown = true;
     }
+    if (!self->hard.admitted && only_voter_is_new(self))
+        only_voter_wake(self, now, out);
     self->birth_deadline = !self->votes ? now + self->timing.ask
                            : shown      ? now + self->timing.silence_max
                                         : WIRE_NEVER;

@@ -113,6 +113,8 @@ static enum wire_soundness own_soundness(const struct keeper *self)
         return WIRE_SOUNDNESS_NEW;
     if (self->marks.doubt == WIRE_DOUBT_OUTDATED)
         return self->adopted ? WIRE_SOUNDNESS_RESUMING : WIRE_SOUNDNESS_OUTDATED;
+    if (only_voter_is_new(self))
+        return WIRE_SOUNDNESS_DAMAGED;
     bool holds_all = self->protocol->disks_vote || self->is_whole_member;
     return keeper_is_fit(self) && holds_all ? WIRE_SOUNDNESS_SOUND : WIRE_SOUNDNESS_DAMAGED;
 }
@@ -154,7 +156,7 @@ bool doubt_is_understood(const struct keeper *self, wire_replica peer)
 }
 
 /* A question of a replica that resumes also makes its commit urgent. */
-static void ask_all(struct keeper *self, wire_time now, struct smr_out *out)
+void doubt_ask_all(struct keeper *self, wire_time now, struct smr_out *out)
 {
     enum smr_effect_kind how = self->adopted ? SMR_SEND_DURABLE : SMR_SEND;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
@@ -372,7 +374,7 @@ void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out)
     if (self->replays_to != 0)
         return;
     decide(self, now, out);
-    ask_all(self, now, out);
+    doubt_ask_all(self, now, out);
     if (now < self->doubt.warn_at || self->adopted)
         return;
     self->doubt.warn_at = WIRE_NEVER;

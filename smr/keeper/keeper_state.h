@@ -213,6 +213,8 @@ struct keeper {
     bool sought;                  /* likewise: a peer's proposer has come to this process */
     unsigned unsought;            /* looks since it could have been reborn but for that */
     wire_slot wanted;             /* reborn, adopted: known chosen up to there before it votes */
+    bool accepts_loss;            /* as in smr_config */
+    wire_time reports_from;       /* of only_voter.c: the peers' earlier reports do not count; 0: none counts yet */
     wire_time birth_deadline;     /* peers are shown this disk again then */
     uint64_t seed;                /* of the nonce of a new birth */
     uint64_t features;            /* that the machine of this program knows */
@@ -334,6 +336,17 @@ void birth_wake(struct keeper *self, wire_time now, struct smr_out *out);
 /* Sends BIRTH to the peer, which answers with BIRTH_KNOWN. */
 void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out);
 
+/* --- only_voter.c --- */
+
+/* Returns true if this disk has replaced an only voter's during a change that is not settled yet. */
+bool only_voter_is_new(const struct keeper *self);
+/* Returns true if this is such a disk, and that replica's proposer might rely on its memory. */
+bool only_voter_ignores(const struct keeper *self, wire_replica proposer);
+/* Repeats the messages of such a disk that does not vote yet. */
+void only_voter_wake(struct keeper *self, wire_time now, struct smr_out *out);
+/* Takes such a disk's next step towards voting. Returns true if it may vote now. */
+bool only_voter_prepare(struct keeper *self, wire_time now, struct smr_out *out);
+
 /* --- programs.c --- */
 
 /* Whether that replica's process has said that it knows all features that the group uses. */
@@ -389,6 +402,8 @@ void doubt_note_compared(struct keeper *self, const struct wire_message *m);
 void doubt_note_refused(struct keeper *self, const struct wire_message *m);
 /* Returns true unless that peer is known to lack WIRE_FEATURE_DOUBT, or is this replica. */
 bool doubt_is_understood(const struct keeper *self, wire_replica peer);
+/* Asks all peers for their reports. */
+void doubt_ask_all(struct keeper *self, wire_time now, struct smr_out *out);
 /* SOUNDNESS of a peer. */
 void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* Returns true if the peer has lately said that it votes, and holds the slot that the doubt is about. */

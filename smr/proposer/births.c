@@ -62,6 +62,10 @@ static void learn(struct proposer *self, wire_time now, wire_replica of, uint32_
     forget_votes(self, of);
     if (of == self->self.replica && generation > self->self.birth.generation)
         proposer_give_up(self, now, WIRE_LOSS_DISK, out); /* this one is the old disk */
+    /* Only the lost disk may hold what this leader has chosen, so it must not settle the change. */
+    if (of == 0 && self->state >= PROPOSER_LEADING && self->electorate.number == self->known.number &&
+        electorate_lost_only_voter(self, &self->known))
+        proposer_give_up(self, now, WIRE_LOSS_ELECTORATE, out);
 }
 
 void births_name(struct proposer *self, wire_time now, const uint32_t *generations, struct smr_out *out)

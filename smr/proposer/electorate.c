@@ -11,7 +11,9 @@
  *             unless the candidate knew before its first question that its electorate is settled.
  *   settled   A majority of the voters holds the opening batch of one of their leaders, and all
  *             slots before it. The next change begins no sooner.
- *   disks     A vote counts only from a disk that is as new as the electorate names.
+ *   disks     A vote counts only from a disk that is as new as the electorate names. If an only
+ *             voter's disk is newer, it has forgotten its votes (smr/keeper/only_voter.c). Then a
+ *             majority of all seats must have promised beside it.
  *
  * Why no value is forgotten. Let a value be chosen in electorate k, and a later ballot be elected.
  * If that ballot is of k too, both majorities share a seat. If it is of k + 1 and asked the voters
@@ -34,6 +36,25 @@ bool electorate_elects(const struct wire_electorate *electorate, unsigned bits)
 {
     return is_majority_of(bits, electorate->voters) &&
            (electorate->before == 0 || is_majority_of(bits, electorate->before));
+}
+
+bool electorate_lost_only_voter(const struct proposer *self,
+                                const struct wire_electorate *electorate)
+{
+    return self->self.group != WIRE_GROUP_MANAGERS &&
+           wire_electorate_lost_only_voter(electorate, self->peers.known[0].named);
+}
+
+bool electorate_has_witnesses(const struct wire_electorate *electorate, unsigned bits)
+{
+    return is_majority_of(bits & ~1U, wire_electorate_seats(electorate));
+}
+
+bool electorate_is_quorum(const struct proposer *self, const struct wire_electorate *electorate,
+                          unsigned bits)
+{
+    return electorate_elects(electorate, bits) && (!electorate_lost_only_voter(self, electorate) ||
+                                                   electorate_has_witnesses(electorate, bits));
 }
 
 bool electorate_is_alone(const struct proposer *self)

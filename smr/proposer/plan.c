@@ -103,7 +103,7 @@ static void consult(struct proposer *self, enum wire_electorate_op op, struct sm
         proposer_send(self, out, WIRE_MESSAGE_CONSULT, way, self->self.replica);
     m->consult.op = (uint8_t)op;
     m->consult.about = op == WIRE_ELECTORATE_BEGIN ? next_electorate(self) : self->known;
-    if (op == WIRE_ELECTORATE_SETTLE) /* manager/own_group.h says why */
+    if (op == WIRE_ELECTORATE_SETTLE) /* manager/electorates.h and own_group.h say why */
         births_list(self, m->consult.about.disks);
 }
 

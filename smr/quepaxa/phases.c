@@ -110,12 +110,20 @@ static struct summary summarize(const struct instance *instance, unsigned bits)
     return summary;
 }
 
+/* An only voter's new disk never records in a forgotten slot. A majority of the seats without it
+ * meets each other quorum of that slot, unless the lost disk was one alone. */
+static bool has_quorum(const struct quepaxa *self, const struct proposal *p)
+{
+    return p->slot <= self->forgotten ? electorate_has_witnesses(&self->base.known, p->votes)
+                                      : quepaxa_is_quorum(self, p->votes);
+}
+
 static void end_step(struct quepaxa *self, wire_time now, struct proposal *p, struct smr_out *out)
 {
     const struct instance *instance = quepaxa_instance(self, p->slot);
     const struct summary quorum = summarize(instance, p->votes);
     uint32_t phase = instance->step % WIRE_PHASES;
-    assert(quepaxa_is_quorum(self, p->votes));
+    assert(has_quorum(self, p));
     self->repeats = 0;
     if (phase == 0 || phase == 3)
         adopt(self, p, &quorum.best);
@@ -175,7 +183,7 @@ static void receive_summary(struct quepaxa *self, wire_time now, struct proposal
         place->prior = reply.prior;
         replace_batch(&place->batch, reply.batch);
         p->votes |= 1u << m->sender.replica;
-        if (quepaxa_is_quorum(self, p->votes))
+        if (has_quorum(self, p))
             end_step(self, now, p, out);
         else
             rounds_note_vote(&self->base, now, p);

@@ -66,6 +66,8 @@ struct quepaxa {
     unsigned losses;        /* following: own batches in a row that have lost */
     uint64_t epoch;         /* counts the times that the API gave up its calls */
     wire_time urgent_after; /* following: no write counts as urgent before, since a rival bids */
+    wire_slot
+        forgotten; /* of an only voter's new disk: the lost one may have recorded up to here */
     struct barrier barrier;
     struct probe probe;
     uint32_t stamp;            /* of the configuration that the replies in hand are of */
@@ -120,6 +122,9 @@ void window_propose(struct quepaxa *self, wire_time now, struct smr_out *out);
 void window_tell_recorders(struct quepaxa *self, struct smr_out *out);
 /* Leading, with each heartbeat: has slots decided again that no recorder knows to be chosen. */
 void window_watch_log(struct quepaxa *self, wire_time now, struct smr_out *out);
+/* HEARD of the own recorder. */
+void window_note_forgotten(struct quepaxa *self, wire_time now,
+                           const struct wire_heard_body *heard);
 /* Forgets all slots beyond the own recorder's commit index, and takes a new name as an author. */
 void window_restart(struct quepaxa *self, wire_time now);
 

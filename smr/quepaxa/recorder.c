@@ -262,7 +262,7 @@ static void receive_ask(struct keeper *self, const struct wire_message *m, struc
 static void receive(struct keeper *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out)
 {
-    if (!self->votes)
+    if (!self->votes && !(m->type == WIRE_MESSAGE_HAND && only_voter_is_new(self)))
         birth_hear(self, now, m, out);
     else if (m->type == WIRE_MESSAGE_RECORD)
         receive_record(self, m, out);

@@ -121,6 +121,8 @@ static void receive(void *role, wire_time now, const struct wire_message *m, str
         hedging_bid(self);
     }
     follow_base(self, now, out);
+    if (m->type == WIRE_MESSAGE_HEARD && m->sender.replica == self->base.self.replica)
+        window_note_forgotten(self, now, &m->heard);
     if (has_caught_up(self, m, stamp))
         resend(self, now, 1u << m->sender.replica, out);
     window_advance(self, now, out);

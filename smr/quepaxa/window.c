@@ -110,7 +110,8 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
                                            wire_batch_checksum(buf_span(instance->own));
     bool is_held_back = p->sent_at[base->self.replica] == 0;
     assert(p->chosen && p->slot == base->chosen + 1);
-    if (p->batch != NULL && (is_held_back || !has_won || instance->priority != WIRE_PRIORITY_TOP))
+    bool is_unrecorded = is_held_back || p->slot <= self->forgotten;
+    if (p->batch != NULL && (is_unrecorded || !has_won || instance->priority != WIRE_PRIORITY_TOP))
         hand_to_own(self, p, out);
     if (is_held_back)
         base->tricks.eager_time = 0; /* the others were in time */
@@ -232,6 +233,8 @@ void window_propose(struct quepaxa *self, wire_time now, struct smr_out *out)
 {
     struct proposer *base = &self->base;
     refuse_hopeless(self, now, out);
+    while (base->next <= self->forgotten && base->rounds < WIRE_QUEPAXA_SLOTS)
+        propose(self, now, false, out);
     bool takes_calls = base->hand.step == HAND_OVER_NONE || !disk_has_no_room(base, now);
     while (has_room(self)) {
         bool has_calls = takes_calls && may_carry_calls(self);
@@ -256,6 +259,19 @@ void window_restart(struct quepaxa *self, wire_time now)
     base->rounds = 0;
     base->flight_bytes = 0;
     note_foreign_slot(self, now);
+}
+
+/* No other proposer has a quorum while an only voter's new disk waits for the slots that its lost
+ * disk may have recorded in (smr/keeper/only_voter.c). So this one decides them, and does so again if
+ * the recorder has missed a decision. */
+void window_note_forgotten(struct quepaxa *self, wire_time now, const struct wire_heard_body *heard)
+{
+    const struct proposer *base = &self->base;
+    bool waits = base->self.replica == 0 && heard->standing == WIRE_STANDING_CATCHING_UP &&
+                 electorate_lost_only_voter(base, &base->known);
+    self->forgotten = waits ? heard->wanted : 0;
+    if (base->own_chosen < self->forgotten && base->chosen >= self->forgotten)
+        window_restart(self, now);
 }
 
 /* The records of a slot do not show that it is decided. If all messages with a decision get lost,

@@ -63,7 +63,7 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
     ("late SETTLE counts", MANAGER, "WIRE_ELECTORATE_SETTLE && is_newest &&", "WIRE_ELECTORATE_SETTLE &&",
      "unit-manager"),
     ("late RETIRE counts", MANAGER, "WIRE_ELECTORATE_RETIRE && is_newest", "WIRE_ELECTORATE_RETIRE", "unit-manager"),
-    ("old seats may go as soon as it is settled", MANAGER, "        seating->retiring = plan.electorate.before;\n", ""),
+    ("old seats may go as soon as it is settled", MANAGER, "    seating->retiring = seating->electorate.before;\n", ""),
     ("new disk is registered amid a change", MANAGER, "return plan.electorate.before == 0 &&", "return",
      "unit-manager"),
     ("removed seat is let in with a history that was given up", MANAGER, "        if (birth->generation > bygone)\n",

@@ -49,7 +49,7 @@ MUTANTS = [
     ("reported values ignored", "smr/paxos/proposer.c",
      "    if (!better)\n        return;\n", "    return;\n"),
     ("minority elects", "smr/proposer/election.c",
-     "if (self->state == PROPOSER_PREPARING && electorate_elects(&self->electorate, promised_bits(self)))",
+     "if (self->state == PROPOSER_PREPARING && electorate_is_quorum(self, &self->electorate, promised_bits(self)))",
      "if (self->state == PROPOSER_PREPARING)"),
     ("minority chooses", "smr/paxos/proposer.c",
      "    if (proposer_is_majority(self, p->votes))\n", "    if (true)\n"),

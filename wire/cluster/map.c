@@ -97,7 +97,7 @@ static uint32_t values_of(const struct wire_map_call *call)
         return FOUND_VALUES + call->map.server_count;
     if (call->op != WIRE_MAP_REGISTER)
         return GET_VALUES;
-    return REGISTER_VALUES + (call->is_quepaxa ? 2 : call->incarnation != 0);
+    return REGISTER_VALUES + (call->stamp != 0 ? 3 : call->is_quepaxa ? 2 : call->incarnation != 0);
 }
 
 static void code_call(struct wire_codec codec, struct wire_map_call *call)
@@ -122,10 +122,14 @@ static void code_call(struct wire_codec codec, struct wire_map_call *call)
         WIRE_EXPECT(codec, call->birth.generation != 0);
         if (values > REGISTER_VALUES)
             WIRE_CODE_UINT(codec, call->incarnation, UINT16_MAX);
-        if (values > REGISTER_VALUES + 1)
+        if (values == REGISTER_VALUES + 2)
             wire_code_tag(codec, WIRE_PROTOCOL_QUEPAXA);
         if (codec.reads)
-            call->is_quepaxa = values > REGISTER_VALUES + 1;
+            call->is_quepaxa = values == REGISTER_VALUES + 2;
+        if (values > REGISTER_VALUES + 2) {
+            wire_code_bool(codec, &call->is_quepaxa);
+            wire_code_u32(codec, &call->stamp);
+        }
     }
     WIRE_EXPECT(codec, call->op < WIRE_MAP_OPS && values == values_of(call));
 }

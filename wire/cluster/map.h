@@ -3,6 +3,7 @@
  *     command  [FOUND, cluster, server_rf, protocol, count, address ...]
  *              [REGISTER, cluster, partition, replica, generation, nonce], then the incarnation unless it is 0;
  *                                                                 of QuePaxa the incarnation and the protocol
+ *              [REGISTER, cluster, partition, replica, generation, nonce, incarnation, is QuePaxa, stamp]
  *              [MAP]                                              (a query)
  *              [SHOW]                                             (likewise)
  *     answer   [verdict, cluster, server_rf, protocol, count, (address, generation, nonce) ...]
@@ -58,6 +59,7 @@ struct wire_map_call {
     struct wire_birth birth; /* of REGISTER */
     wire_incarnation incarnation; /* of REGISTER: the one of its partition that the disk joins */
     bool is_quepaxa;         /* of REGISTER: the server runs it. Released servers take its cluster for one of MultiPaxos */
+    uint32_t stamp;          /* of REGISTER: the electorate whose only voter the disk replaces (manager/electorates.h); 0: none */
     bool has_tags;           /* of both: the cluster is founded with key tags */
 };
 

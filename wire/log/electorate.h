@@ -93,6 +93,34 @@ static inline uint8_t wire_electorate_keepers(const struct wire_electorate *self
     return self->before != 0 && self->before < self->voters ? self->before : self->voters;
 }
 
+/* Returns true during a change from or to one replica: each election then needs replica 0. */
+static inline bool wire_electorate_needs_only_voter(const struct wire_electorate *self)
+{
+    return self->before != 0 && wire_electorate_keepers(self) == 1;
+}
+
+/* Returns true if that disk of a partition's replica 0 has replaced the one that such a change began
+ * with (smr/keeper/only_voter.c). */
+static inline bool wire_electorate_lost_only_voter(const struct wire_electorate *self,
+                                                   uint32_t generation)
+{
+    return wire_electorate_needs_only_voter(self) && generation > self->disks[0];
+}
+
+/* Returns true if the round is of an earlier electorate. */
+static inline bool wire_electorate_is_after(const struct wire_electorate *self, uint64_t round)
+{
+    return wire_electorate_of_round(round) < self->number;
+}
+
+/* Returns true if replica 0 has chosen no write alone in such a change. unpromised: the number of
+ * other voters that have promised only rounds of earlier electorates. */
+static inline bool wire_electorate_rules_out_loss(const struct wire_electorate *self,
+                                                  unsigned unpromised)
+{
+    return self->before > 1 && unpromised > self->before / 2U;
+}
+
 static inline bool wire_plan_is_only_voter(const struct wire_plan *self, wire_replica replica)
 {
     return replica == 0 && wire_electorate_seats(&self->electorate) == 1;

@@ -40,7 +40,8 @@
     X(RENEWALS, 22) /* a renewal keeps its pair's version (wire/kv/check.h) */                     \
     X(RANGES, 23)   /* reverse scans; ranges, and over 64 keys, in a CHECK (wire/kv/range.h) */    \
     X(HOT_KEYS,                                                                                    \
-      24) /* reservations (wire/kv/deal.h); writes with a predecessor (wire/log/batch.h) */
+      24) /* reservations (wire/kv/deal.h); writes with a predecessor (wire/log/batch.h) */        \
+    X(ONLY_VOTER, 25) /* replica 0 gets a new disk amid a change (smr/keeper/only_voter.c) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),

@@ -47,8 +47,10 @@
 #define WIRE_RECORD_FORMAT_LARGE_PARTS 9
 /* Likewise for programs of commit 744dade: a note of a feature above bit 17 brings this one. */
 #define WIRE_RECORD_FORMAT_ORIGIN 10
+/* Likewise for programs of commit 996026f: a note of a feature above bit 24 brings this one. */
+#define WIRE_RECORD_FORMAT_ONLY_VOTER 11
 /* The highest format that this program reads. */
-#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_ORIGIN
+#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_ONLY_VOTER
 
 /* The format that the identity record needs before the log notes these features (wire/log/feature.h). */
 uint8_t wire_record_format_for(uint64_t features);

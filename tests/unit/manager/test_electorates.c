@@ -128,6 +128,42 @@ TEST(test_only_voter_that_begins_anew_puts_the_other_disks_out_of_date)
     ck_assert(disk(2)->generation == 2 && plan.electorate.disks[2] == 2);
 }
 
+static bool spares(wire_replica replica, uint32_t stamp)
+{
+    return electorates_spare_only_voter(
+        &shape, &(struct wire_map_call){.replica = replica, .stamp = stamp});
+}
+
+TEST(test_only_a_leader_that_knows_an_only_voters_new_disk_settles_the_change)
+{
+    const struct wire_electorate_call settle = {
+        WIRE_ELECTORATE_SETTLE, CLUSTER, 0, {1, 1, 3, {2}}, 0};
+    found(3, WIRE_PROTOCOL_MULTIPAXOS);
+    wish(1);
+    step(WIRE_ELECTORATE_BEGIN, 1, 1);
+    ck_assert(spares(0, 1) && !spares(1, 1) && !electorates_spare(&shape, 0, 0));
+    disk(0)->generation = 2;
+    electorates_note_new_disk(&shape, 0, 0);
+    assert_plan(step(WIRE_ELECTORATE_SETTLE, 1, 1), 1, 1, 3, 3);
+    ck_assert_uint_eq(electorates_run(&shape, &settle).plan.electorate.disks[0], 2);
+    ck_assert(!spares(0, 1));
+}
+
+TEST(test_only_voter_that_begins_anew_retires_the_other_seats)
+{
+    found(3, WIRE_PROTOCOL_MULTIPAXOS);
+    wish(1);
+    step(WIRE_ELECTORATE_BEGIN, 1, 1);
+    step(WIRE_ELECTORATE_SETTLE, 1, 1);
+    wish(3);
+    ck_assert(!spares(0, 2));
+    wish(1);
+    ck_assert(spares(0, 2));
+    disk(0)->generation = 2;
+    electorates_note_new_disk(&shape, 0, 0);
+    assert_plan(step(WIRE_ELECTORATE_ASK, 0, 0), 2, 1, 0, 1);
+}
+
 TEST(test_electorate_of_a_chain_follows_the_wish_and_then_the_members)
 {
     struct wire_chain chain = {.epoch = 1,

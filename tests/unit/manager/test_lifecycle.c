@@ -456,3 +456,15 @@ TEST_LOOP(test_any_orders_keep_the_rules_and_end, 0, 12)
                       : now == WIRE_STAGE_ABSENT || now == WIRE_STAGE_UNUSED);
     }
 }
+
+TEST(test_registration_with_a_stamp_needs_its_feature)
+{
+    const struct smr_moment moment = {.slot = 1, .features = WIRE_FEATURES_FORMAT_10};
+    const struct wire_map_call call = {.op = WIRE_MAP_REGISTER, .birth = {2, 1}, .stamp = 1};
+    found(WIRE_PROTOCOL_MULTIPAXOS, false);
+    wire_map_call_encode(&call, &body);
+    ck_assert_uint_eq(machine.ops->describe(wire_writer_span(&body)).needs,
+                      WIRE_FEATURE_ONLY_VOTER);
+    ck_assert_int_eq(machine.ops->apply(machine.self, &moment, wire_writer_span(&body), &bytes),
+                     WIRE_STATUS_MALFORMED);
+}

@@ -3,6 +3,7 @@
 #include "smr/memory/memory_base.h"
 #include "smr/snapshot/snapshot.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/feature.h"
 #include "wire/log/marks.h"
 
 enum { CLUSTER = 5, OWN = 1, STEPS_MAX = 40 };
@@ -11,6 +12,7 @@ static struct joiner joiner;
 static struct wire_shape shape;           /* of the managers */
 static struct wire_map_server servers[6]; /* of its map */
 static enum wire_error plan_error;        /* of their answer to READ_PLAN */
+static struct wire_electorate change;     /* in that answer; number 0: there is none */
 
 /* Two partitions; the joiner is s1.0. */
 static void begin(uint8_t replicas, const char *path)
@@ -25,6 +27,7 @@ static void begin(uint8_t replicas, const char *path)
         servers[i] = (struct wire_map_server){.address = "a:1"};
     wire_shape_of_map(&shape, &map);
     plan_error = WIRE_OK;
+    change.number = 0;
     joiner_init(&joiner, &flags, 1);
 }
 
@@ -45,6 +48,8 @@ static enum join_task run(void)
         result->error = task == JOIN_READ_PLAN ? plan_error : WIRE_OK;
         result->plan = (struct wire_plan){.electorate.voters = shape.map.server_rf,
                                           .seats = shape.map.server_rf};
+        if (change.number != 0)
+            result->plan.electorate = change;
         result->verdict = WIRE_MAP_OK;
         result->is_here = true;
         if (task == JOIN_READ_SHAPE) {
@@ -134,6 +139,28 @@ TEST_LOOP(test_disk_joins_a_chain_of_old_disks_only_if_the_loss_is_accepted, 0, 
     peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
     wire_figure_number(&peer->figures, "chain.old_disk", 1);
     ck_assert_int_eq(run(), _i == 0 ? JOIN_SERVE : JOIN_PAUSE);
+}
+
+TEST_LOOP(test_only_voter_keeps_its_lost_disk_good_until_the_change_can_do_without_it, 0, 5)
+{
+    enum { NO_LOSS, ACCEPTED, ELECTED, GROWS, OLD_PEERS };
+    begin(3, "d");
+    change = (struct wire_electorate){1, _i == GROWS ? 3 : 1, _i == GROWS ? 1 : 3, {1, 1, 1}};
+    joiner.flags.accept_data_loss = _i == ACCEPTED || _i == OLD_PEERS;
+    servers[3].birth = (struct wire_birth){1, 9};
+    for (wire_replica i = 1; i < 3; i++) {
+        struct client_status *peer = &joiner.result.peers[i];
+        ck_assert_int_eq(run(), JOIN_PAUSE);
+        peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = i};
+        wire_figure_number(&peer->figures, "acceptor.admitted", 1);
+        wire_figure_number(&peer->figures, "api.features_known",
+                           _i == OLD_PEERS ? WIRE_FEATURES_FORMAT_10 : WIRE_FEATURES_KNOWN);
+        if (i == 2 && (_i == ACCEPTED || _i == ELECTED))
+            wire_figure_number(&peer->figures, "acceptor.promised_round",
+                               WIRE_ELECTORATE_ROUNDS + 1);
+    }
+    ck_assert_int_eq(run(), _i <= ACCEPTED ? JOIN_SERVE : JOIN_PAUSE);
+    ck_assert(!joiner.state.admitted && joiner.call.stamp == (_i <= ACCEPTED));
 }
 
 /* Its peers have cut their logs at slot 9. */

@@ -19,10 +19,13 @@ static const struct wire_electorate shrunk = {1, 3, 0, {1, 1, 1, 1, 1}};
 
 static uint32_t stamp;            /* that the others sign with */
 static uint32_t group;            /* of the next acceptor */
+static uint32_t first_disk;       /* the generation that replica 0 signs with; 0: the stand's */
 static struct wire_ballot ballot; /* of the proposer's last campaign */
 
 static void feed(struct wire_message message)
 {
+    if (message.sender.replica == 0 && first_disk != 0)
+        message.sender.birth.generation = first_disk;
     message.sender.stamp = stamp;
     message.sender.group = stand->config.self.group;
     stand_feed(stand, message);
@@ -158,6 +161,25 @@ TEST(test_first_leader_needs_a_majority_of_the_new_voters)
     campaign();
     ck_assert(!promise(3) && !promise(4));
     ck_assert(promise(2));
+}
+
+static void hear_of_new_disk(void)
+{
+    feed(FROM(ACCEPTOR, 2, HEARTBEAT_ACK, .heartbeat_ack = {.births.of = {2}}));
+}
+
+TEST(test_only_voters_new_disk_deposes_the_leader_and_adds_nothing_to_a_majority)
+{
+    begin_proposer(1, &(struct wire_electorate){1, 5, 1, {1, 1, 1, 1, 1}});
+    campaign();
+    ck_assert(!promise(0) && promise(2));
+    hear_of_new_disk();
+    ck_assert(!smr_proposer_leads(stand->role));
+    first_disk = 2;
+    campaign();
+    ck_assert(!promise(0) && !promise(2));
+    ck_assert(promise(3));
+    first_disk = 0;
 }
 
 TEST(test_candidate_of_a_settled_electorate_needs_its_voters_alone)

@@ -373,6 +373,31 @@ TEST(test_change_is_settled_only_once_the_new_voters_know_all_slots_up_to_a_barr
     ck_assert_int_eq(next_step(), WIRE_ELECTORATE_SETTLE);
 }
 
+static void hear_new_recorder(enum wire_standing standing)
+{
+    feed(
+        FROM(ACCEPTOR, 0, HEARD,
+             .heard = {.standing = standing, .wanted = 1, .fit = standing == WIRE_STANDING_VOTES}));
+}
+
+TEST(test_only_voters_new_disk_has_the_others_decide_only_its_forgotten_slots)
+{
+    change_to((struct wire_electorate){.number = 1, .voters = 1, .before = 3});
+    hear_new_recorder(WIRE_STANDING_ASKING);
+    ck_assert_ptr_null(done.batches[1]);
+    for (int i = 0; i < 2; i++) { /* the recorder misses the first decision */
+        hear_new_recorder(WIRE_STANDING_CATCHING_UP);
+        assert_asked(1, PHASE_0, 0, NULL);
+        decide(1, "lost");
+    }
+    ck_assert_ptr_null(done.batches[2]);
+    hear_new_recorder(WIRE_STANDING_VOTES);
+    pass(5 * WIRE_SECOND);
+    submit_urgent();
+    answer_by_quorum(2, 20, 0, NULL);
+    assert_asked(2, PHASE_0, 0, "own");
+}
+
 /* --- hedged calls ----------------------------------------------------------------------------- */
 
 TEST(test_follower_refuses_a_write_that_is_not_hedged)
