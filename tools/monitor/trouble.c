@@ -149,6 +149,36 @@ static bool group_refuses_writes(const struct subject *of, char text[PICTURE_REA
            say(text, "%s: writes are refused, the disks are full", of->name);
 }
 
+/* See smr/keeper/only_voter.c. */
+static bool group_lacks_only_voter(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    const struct picture_group *group = of->group;
+    const struct wire_electorate *electorate = &group->electorate;
+    const struct picture_replica *first = &group->replicas[0];
+    char name[WIRE_NODE_TEXT_MAX];
+    unsigned voters = 0;
+    unsigned unpromised = 0;
+    for (wire_replica r = 1; r < group->replica_count; r++) {
+        const struct picture_replica *other = &group->replicas[r];
+        uint64_t round = picture_figure(other, "acceptor.promised_round").value;
+        bool votes = other->state == PICTURE_UP && other->votes && !other->in_chain;
+        voters += votes;
+        unpromised +=
+            votes && r < electorate->before && wire_electorate_is_after(electorate, round);
+    }
+    if (voters == 0 || wire_electorate_keepers(electorate) != 1 ||
+        (electorate->before == 1 && group->has_leader) ||
+        !(first->state == PICTURE_SILENT || (first->state == PICTURE_UP && !first->votes)))
+        return false;
+    wire_node_text(group->id, 0, name);
+    if (electorate->before == 0)
+        return say(text, "%s: its only voter %s is missing", of->name, name);
+    return say(text, "%s: its change needs %s%s", of->name, name,
+               wire_electorate_rules_out_loss(electorate, unpromised)
+                   ? "; the others hold all writes"
+                   : ", which alone may hold the newest writes");
+}
+
 static bool group_stopped(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return of->group->majority_lost && say(text, "%s: majority lost", of->name);

@@ -38,6 +38,8 @@
       "give all nodes the same cluster.key, and restart those that had another one")               \
     X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
       "look for what else uses its disk, or replace the disk")                                     \
+    X(ONLY_VOTER, "only_voter", false, group_lacks_only_voter,                                     \
+      "start it on its own directory; if that is lost, see only_voter in the runbook")             \
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \

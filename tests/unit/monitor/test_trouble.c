@@ -85,6 +85,14 @@ static void silence_majority(void)
     canned_silence(&canned, S02);
 }
 
+static void lose_only_voter(void)
+{
+    canned_silence(&canned, S00);
+    say(S01, "acceptor.electorate", 1);
+    say(S01, "acceptor.voters", 1);
+    say(S01, "acceptor.voters_before", 3);
+}
+
 static void depose_leader(void)
 {
     canned_say(&canned, S01, "asking", 4, 1, 120, 120);
@@ -319,6 +327,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_AWAITS_BOOTSTRAP] = await_bootstrap,
     [TROUBLE_OLD_MANAGERS] = put_managers_back,
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
+    [TROUBLE_ONLY_VOTER] = lose_only_voter,
     [TROUBLE_STOPPED] = silence_majority,
     [TROUBLE_NO_LEADER] = depose_leader,
     [TROUBLE_LEADER_UNSEEN] = hide_leader,
