@@ -5,7 +5,7 @@ sim_exe = executable('madkv-sim', files(
   'sim_function.c', 'sim_guarded.c', 'sim_health.c', 'sim_inbox.c', 'sim_join.c', 'sim_leases.c', 'sim_lines.c', 'sim_machines.c',
   'sim_managers.c', 'sim_mirror.c', 'sim_neighbour.c', 'sim_network.c', 'sim_node.c', 'sim_crash.c', 'sim_operator.c', 'sim_peek.c', 'sim_prefer.c', 'sim_quepaxa.c',
   'sim_raft.c', 'sim_repair.c', 'sim_room.c', 'sim_start.c',
-  'sim_progress.c', 'sim_stops.c', 'sim_survival.c',
+  'sim_only_voter.c', 'sim_progress.c', 'sim_stops.c', 'sim_survival.c',
   'sim_restore.c', 'sim_roles.c', 'sim_serial.c', 'sim_shares.c', 'sim_links.c', 'sim_burst.c',
   'sim_slow.c', 'sim_stage.c', 'sim_truth.c',
   'sim_values.c', 'sim_versions.c', 'sim_waits.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',

@@ -6,6 +6,7 @@
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
 #include "tests/sim/sim_progress.h"
+#include "tests/sim/sim_only_voter.h"
 #include "tests/sim/sim_repair.h"
 #include "tests/sim/sim_serial.h"
 #include "tests/sim/sim_truth.h"
@@ -274,6 +275,7 @@ static void finish(struct sim *sim)
     sim_chain_disks_put_back(sim);
     sim_start_clone(sim, &sim->nodes[sim->seed % 3 % (uint64_t)sim->node_count]);
     spoil_replicas(sim);
+    sim_only_voter_lose_disk(sim);
     sim_serve_new_client(sim);
     sim_converge(sim);
 }

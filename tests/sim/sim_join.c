@@ -432,7 +432,8 @@ static struct join_flags flags_of(struct sim *sim, struct sim_node *node)
                                .replica_count = identity->replica_count,
                                .protocol = group->protocol,
                                .backer_path = has_none ? NULL : node->name,
-                               .accept_data_loss = node->doomed && is_alone};
+                               .accept_data_loss =
+                                   node->accepts_loss || (node->doomed && is_alone)};
 }
 
 void sim_join_begin(struct sim *sim, struct sim_node *node)

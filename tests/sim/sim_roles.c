@@ -103,6 +103,7 @@ static void make_server(struct sim *sim, struct sim_node *node, struct smr_confi
 {
     node->dir.identity.group = node->group;
     const struct kv_founding founding = kv_founding_of(&node->dir.identity);
+    config->accepts_loss = node->accepts_loss;
     config->is_founder = sim_version_is_founder(sim, node);
     config->is_elastic = sim_has_managers(sim) && !node->old;
     config->conducts = config->is_elastic ? founding.partitions : 0;
