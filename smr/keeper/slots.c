@@ -202,7 +202,7 @@ static wire_slot end_of_tail(struct keeper *self, wire_slot free, struct smr_out
  * the replicas have compared their data after an operator's decision. */
 static bool is_disputed(const struct keeper *self, wire_time now)
 {
-    return self->marks.opponents != 0 || now < self->keep.until;
+    return (self->marks.opponents & ((1U << self->replica_count) - 1)) != 0 || now < self->keep.until;
 }
 
 /* Up to where only a replica that is far behind needs the log; it may fetch a snapshot. */

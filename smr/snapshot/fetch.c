@@ -110,7 +110,7 @@ static void start_over(struct smr_fetch *self)
     self->at = empty_mark(self);
     self->afresh = true;
     self->without = 0;
-    self->spent = 0;
+    self->spent = self->quickest = 0;
     wire_writer_clear(&self->image);
 }
 
@@ -153,16 +153,24 @@ static wire_time patience(const struct smr_fetch *self)
     return wire_time_max(once << (self->repeats < 4 ? self->repeats : 4), self->slack);
 }
 
-/* Returns how long the asked peer may stay silent. The group may need this replica for its majority. So if another peer offers
- * a snapshot, the fetch waits only for about as long as starting over would take. */
-static wire_time silence_allowed(const struct smr_fetch *self)
+/* Returns when the fetch leaves a silent peer. The group may need this replica for its majority. So if another peer could
+ * send a snapshot now, the fetch waits only for about as long as starting over would take. */
+static wire_time leaves_at(const struct smr_fetch *self)
 {
-    wire_time timeout = self->timing.silence;
-    if (self->offers != 0 && self->at.snapshot == 0)
-        return 2 * self->timing.resend;
-    if (self->offers != 0 && self->at.totals.bytes <= self->bytes + WIRE_PIECE_BYTES)
-        timeout = wire_time_min(timeout, self->timing.piece + 2 * self->spent);
-    return timeout << self->lost;
+    wire_time latest = self->asked + (self->timing.silence << self->lost);
+    wire_time silent_since = wire_time_max(self->asked, self->piece_at);
+    bool is_resumed = self->at.totals.bytes > self->bytes + WIRE_PIECE_BYTES; /* its cost is unknown */
+    if (!self->has_idle_offer || is_resumed)
+        return latest;
+    if (self->at.snapshot == 0)
+        return self->asked + 2 * self->timing.resend;
+    return wire_time_min(latest, silent_since + self->timing.piece + ((self->spent + self->quickest) << self->lost));
+}
+
+/* Probes are small, so they do not back off as the question does. */
+static void wait_for_piece(struct smr_fetch *self, wire_time now)
+{
+    self->deadline = wire_time_min(self->repeat_at, now + self->timing.piece);
 }
 
 static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
@@ -173,7 +181,8 @@ static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
     m->snapshot_ask.peer = self->peer;
     m->snapshot_ask.from = self->from;
     smr_receiver_ask(&self->at, wanted_image(self), m);
-    self->deadline = now + patience(self);
+    self->repeat_at = now + patience(self);
+    wait_for_piece(self, now);
 }
 
 static void probe(const struct smr_fetch *self, wire_replica peer, struct smr_out *out)
@@ -198,7 +207,7 @@ static void ask_next(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->asked = now;
     self->repeats = 0;
     self->offers = 0;
-    self->needs_room = false;
+    self->has_idle_offer = self->needs_room = false;
     send_ask(self, now, out);
 }
 
@@ -208,13 +217,15 @@ static bool may_ask(const struct smr_fetch *self, wire_time now, wire_replica pe
            (self->without >> peer & 1) == 0;
 }
 
-/* The next one after the last in turn. The leader is asked if it is the only one. */
+/* The next one after the last in turn. The leader is asked if it is the only one, or once each other has had a turn: asking
+ * many far peers takes so long that the first is due again. */
 static wire_replica pick(const struct smr_fetch *self, wire_time now)
 {
     wire_replica found = WIRE_NO_REPLICA;
     for (unsigned i = 1; i <= self->replica_count; i++) {
         wire_replica peer = (wire_replica)((self->peer + i) % self->replica_count);
-        if (may_ask(self, now, peer) && (found == WIRE_NO_REPLICA || found == self->leader))
+        bool waits_for_leader = (self->tried >> peer & 1) != 0 && self->leader < self->replica_count && may_ask(self, now, self->leader);
+        if (may_ask(self, now, peer) && (peer == self->leader || !waits_for_leader) && (found == WIRE_NO_REPLICA || found == self->leader))
             found = peer;
     }
     return found;
@@ -261,6 +272,7 @@ static void ask_somebody(struct smr_fetch *self, wire_time now, struct smr_out *
         return;
     }
     self->peer = peer;
+    self->tried = peer == self->leader ? 0 : self->tried | 1u << peer;
     self->slack = 0;
     ask_next(self, now, out);
 }
@@ -278,7 +290,7 @@ static void begin(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->begun = self->alone_since = now;
     self->needs_room = false;
     self->alternative = self->self.replica;
-    self->bytes = 0;
+    self->bytes = self->tried = 0;
     self->pairs = 0;
     if (self->at.snapshot == 0)
         start_over(self);
@@ -334,9 +346,9 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
     if (denied->snapshot == WIRE_SNAPSHOT_PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
         self->offers |= 1u << denied->peer;
         self->alternative = denied->peer;
-        self->shunned[denied->peer] = wire_time_min(self->shunned[denied->peer], now + BUSY_FOR);
+        self->has_idle_offer |= !denied->busy && denied->peer != self->peer;
         if (self->state == SMR_FETCH_ASKING)
-            self->deadline = wire_time_min(self->deadline, wire_time_max(now, self->asked + silence_allowed(self)));
+            self->deadline = wire_time_min(self->deadline, wire_time_max(now, leaves_at(self)));
     }
     if (!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot)
         return;
@@ -360,7 +372,7 @@ static void refuse(struct smr_fetch *self, wire_time now, const char *why, struc
     self->counters->snapshots_refused++;
     smr_out_warn(out, "the snapshot of slot %" PRIu64 " from replica %u is refused: %s",
                  self->at.snapshot, self->peer, why);
-    shun(self, now, self->timing.silence);
+    shun(self, now, 2 * BUSY_FOR);
     smr_fetch_drop(self);
     self->state = SMR_FETCH_RESTING;
     self->deadline = now + self->timing.piece / 2;
@@ -481,22 +493,37 @@ static void take_image(struct smr_fetch *self, wire_time now, const struct wire_
         rest_or_ask(self, now, out);
 }
 
+/* On slow links the fetch leaves each peer before its first piece arrives. So the first piece of any of them counts. */
+static void return_to_slow_peer(struct smr_fetch *self, const struct wire_snapshot_body *piece)
+{
+    wire_replica peer = piece->peer;
+    bool looks = self->state == SMR_FETCH_ASKING || self->state == SMR_FETCH_RESTING;
+    if (!looks || self->at.snapshot != 0 || peer >= self->replica_count || self->owes_since[peer] == 0 ||
+        !smr_receiver_is_next(&self->at, NULL, self->from, piece))
+        return;
+    self->peer = peer;
+    self->state = SMR_FETCH_ASKING;
+    self->asked = self->owes_since[peer];
+    self->shunned[peer] = self->without = 0;
+}
+
 void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out)
 {
     const struct wire_snapshot_body *piece = &m->snapshot;
-    if (self->state == SMR_FETCH_ASKING && self->at.snapshot == 0 && (self->without >> piece->peer & 1) != 0 &&
-        smr_receiver_is_next(&self->at, NULL, self->from, piece))
-        self->peer = piece->peer; /* it was only slow */
+    self->piece_at = now;
+    return_to_slow_peer(self, piece);
     if (!is_awaited(self, piece->peer) || !smr_receiver_is_next(&self->at, wanted_image(self), self->from, piece)) {
         self->counters->pieces_misplaced++;
         if (is_awaited(self, piece->peer)) { /* it answers an older question, and the newest later */
             self->slack = wire_time_min(2 * self->took, self->timing.silence);
-            self->deadline = now + patience(self);
+            self->repeat_at = now + patience(self);
         }
         return;
     }
+    memset(self->owes_since, 0, sizeof self->owes_since);
     self->took = now - self->asked;
+    self->quickest = self->quickest == 0 ? self->took : wire_time_min(self->quickest, self->took);
     self->spent += self->repeats == 0 ? self->took : 0;
     self->slack = wire_time_min(self->slack, 2 * self->took);
     self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
@@ -506,6 +533,7 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
         return;
     }
     self->counters->pieces_staged++;
+    self->tried = 0;
     self->alone_since = now;
     self->bytes += payload.size;
     self->piece = payload.size;
@@ -533,16 +561,20 @@ static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    if (now - self->asked < silence_allowed(self)) {
-        self->repeats++;
-        send_ask(self, now, out);
+    if (now < leaves_at(self)) {
+        if (now >= self->repeat_at) {
+            self->repeats++;
+            send_ask(self, now, out);
+        }
+        wait_for_piece(self, now);
         probe_others(self, out);
         return;
     }
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
     self->left_silent = true;
-    shun(self, now, self->timing.silence);
+    self->owes_since[silent] = self->at.snapshot == 0 ? self->asked : 0;
+    shun(self, now, BUSY_FOR);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
     if (self->offers != 0)
         self->without |= ~self->offers;

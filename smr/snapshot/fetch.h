@@ -50,6 +50,8 @@ struct smr_fetch {
     wire_time wanted_until;     /* then it is not, unless it is said again */
     wire_replica peer;          /* asked, or asked last */
     wire_time shunned[WIRE_REPLICA_COUNT_MAX]; /* peers not to be asked before */
+    wire_time owes_since[WIRE_REPLICA_COUNT_MAX]; /* when a peer that was left was asked for a first piece; 0: it was not */
+    wire_time piece_at;         /* when any piece came last, also a repeated one */
     wire_time asked;            /* the peer, for the piece that is wanted now or came last: when first */
     size_t piece;               /* bytes of the one that came last */
     struct smr_pace pace;       /* how long to rest after it */
@@ -57,9 +59,13 @@ struct smr_fetch {
     unsigned repeats;           /* and how often since */
     wire_time took;             /* from the first question for the last piece until it came */
     wire_time spent;            /* the sum of that over the pieces of this snapshot that needed no repeat */
+    wire_time quickest;         /* the least of it over all its pieces; 0: none has come */
+    wire_time repeat_at;        /* the question is sent again then */
     wire_time slack;            /* the least patience, once a piece has come twice */
+    unsigned tried;             /* bit per peer that was asked in vain since the leader was */
     unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
     unsigned offers;            /* bit per peer that answered a probe with a new enough snapshot, since `asked` */
+    bool has_idle_offer;        /* one of them is neither busy nor the asked one */
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */

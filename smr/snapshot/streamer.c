@@ -201,7 +201,7 @@ static void reserve(struct streamer *self, wire_time now, const struct wire_mess
 {
     uint64_t *last = &self->last_piece[ask->sender.replica];
     wire_time worked = piece->last && piece->image ? 0 : now - self->opened;
-    if (is_of_backup(ask)) {
+    if (is_of_backup(ask) || self->backup_image != NULL) {
         self->busy_until = self->kept_until = self->idle_at;
     } else if (piece->checksum != *last) {
         self->busy_until = now + BUSY_FOR;
@@ -325,14 +325,14 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     if (now >= self->look_at)
         look_for_room(self, now);
     bool withholds = self->doubt == WIRE_DOUBT_DIVERGED;
-    if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m))
+    if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m) && self->backup_image == NULL)
         note_reader_without_room(self, now);
     if (withholds || spares_room(self, now) || is_busy(self, now, m)) {
         deny(self, m, !withholds, out);
         return;
     }
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
-    bool was_open = goes_on(self, m) || (now < self->kept_until && can_share(self, m));
+    bool was_open = goes_on(self, m) || (can_share(self, m) && (now < self->kept_until || ask->snapshot == self->snapshot));
     if (!was_open)
         open_view(self, now, reader_of(m), is_of_backup(m));
     if (self->view == NULL || self->snapshot < ask->from || (ask->snapshot != 0 && ask->snapshot != self->snapshot)) {

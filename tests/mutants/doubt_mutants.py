@@ -51,7 +51,7 @@ DOUBT_MUTANTS = [
      "unit-joiner"),
     ("doubt: diverged replica sends snapshots", STREAMER, "if (withholds || ", "if (", UNIT),
     ("doubt: state in doubt is offered", STREAMER, "is_offer && self->doubt", "is_offer && false && self->doubt", UNIT),
-    ("doubt: reader without room blocks the streamer", STREAMER, "    self->busy_until = now;\n",
+    ("doubt: reader without room blocks the streamer", STREAMER, "    self->busy_until = self->kept_until = now;\n",
      "    (void)now;\n", UNIT),
     ("doubt: replica outside its chain is sound", DOUBT, " || self->is_whole_member", " || true", UNIT),
     ("doubt: chain ends with its outvoted member", COMPARE, " || self->is_spare_member", " || true", UNIT),

@@ -73,5 +73,6 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
     ("only voter forgets the lease of a removed seat", "smr/keeper/keeper.c", " || promised_another)", ")", "unit-smr"),
     ("chain is left to a disk that is gone", "smr/chain/forwarder_plan.c", "!forwarder_is_replaced(self, member);",
      "true;", "unit-smr"),
-    ("chain keeps its surplus members", "smr/chain/forwarder_epoch.c", " || chain_plan_lets_go(self)", "", "chains"),
+    ("chain keeps its surplus members", "smr/chain/forwarder_epoch.c",
+     " || chain_plan_lets_go(self, reached(self, now))", "", "chains"),
 ]]

@@ -48,6 +48,8 @@ PROFILES = {
     "old disks of chains": focus("copy_disk", "chain"),
     "long leases of chains": focus("isolate,cut_from_managers,crash_leader,other_lease,false_lines,drift", "chain"),
     "bare majority": focus("transactions,partitions,late_start,bare_majority", "multipaxos"),
+    "snapshots of a majority": focus("late_start,crash,isolate,bare_majority", "multipaxos"),
+    "one member": focus("replicas,bare_majority", "chain"),
     "watches": focus("watches,transactions,crash_leader,cut_client,isolate"),
     "transactions": focus("transactions,partitions,crash_leader,client_crash,few_transactions"),
     "hot keys": ["--scenario", "hot_keys", "--always", "transactions"],

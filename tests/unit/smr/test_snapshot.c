@@ -30,9 +30,10 @@ static const struct wire_message *await_ask(void)
 {
     for (;;) {
         const struct wire_message *m = snapshot_next_message(fetcher);
-        if (m != NULL)
+        if (m != NULL && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
             return m;
-        stand_pass(fetcher, WIRE_MS);
+        if (m == NULL)
+            stand_pass(fetcher, WIRE_MS);
     }
 }
 
@@ -124,7 +125,62 @@ TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
         carry_on(CARRIED_MAX);
     }
     ck_assert_uint_eq(counters()->servers_given_up, 1);
-    ck_assert_uint_ge(fetcher->now, 10 * WIRE_SECOND + fetcher->config.timing.silence);
+    ck_assert_uint_le(fetcher->now, 11 * WIRE_SECOND); /* the group may wait for this replica */
+}
+
+TEST(test_snapshot_soon_goes_on_elsewhere_if_its_source_dies_halfway)
+{
+    want(1);
+    carry_on(3);
+    end_server(2);
+    wire_time died = fetcher->now;
+    while (counters()->servers_given_up == 0) {
+        stand_pass(fetcher, 100 * WIRE_MS);
+        want(1);
+        carry_on(CARRIED_MAX);
+    }
+    ck_assert_int_lt(fetcher->now - died, 2 * WIRE_SECOND);
+    ck_assert_uint_gt(asked[1], 0);
+}
+
+/* On slow links each peer is left before its first piece arrives. */
+TEST(test_snapshot_takes_a_late_first_piece_of_a_peer_that_it_has_left)
+{
+    want(1);
+    struct wire_message first = *await_ask();
+    buf_ref(first.payload);
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = 1, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}));
+    while (await_ask()->snapshot_ask.peer == 2)
+        ;
+    carry(&first);
+    buf_unref(&first.payload);
+    ck_assert_uint_eq(counters()->pieces_staged, 1);
+    ck_assert_uint_eq(await_ask()->snapshot_ask.peer, 2);
+}
+
+TEST(test_snapshot_is_fetched_from_the_leader_if_many_far_peers_have_none)
+{
+    replica_count = 7;
+    stand_free(fetcher);
+    begin_fetcher();
+    want(1);
+    wire_replica peer;
+    for (int turns = 0; (peer = await_ask()->snapshot_ask.peer) != 1; turns++) {
+        ck_assert_int_lt(turns, 5);
+        fetcher->now += SMR_FAR_MAX;
+        stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED, .snapshot_denied = {.peer = peer}));
+    }
+}
+
+TEST(test_snapshot_stays_with_a_slow_peer_if_the_other_is_busy)
+{
+    want(1);
+    await_ask();
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = 1, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT, .busy = true}));
+    for (int repeats = 0; repeats < 3; repeats++)
+        ck_assert_uint_eq(await_ask()->snapshot_ask.peer, 2);
 }
 
 /* While one of them is asked the other one is due again. */

@@ -102,9 +102,21 @@ TEST(test_streamer_serves_the_next_peer_soon_after_the_last_piece)
         place += m->payload->size;
     } while (!m->snapshot.last);
     stand_pass(streamer, smr_timing_default().piece); /* the first peer may still ask again */
-    ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
+    snapshot_fill(&base, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    ck_assert_int_eq(answer_to(ask_of(2, SLOT + 5, 0))->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
     stand_pass(streamer, WIRE_SECOND);
+    ck_assert_int_eq(answer_to(ask_of(2, SLOT + 5, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+}
+
+/* That peer is deaf, or its link is slow. So it blocks no other peer, and loses nothing. */
+TEST(test_streamer_shares_the_view_of_a_peer_that_only_repeats_its_question)
+{
+    answer_to(ask_of(0, WANTED, 0));
+    snapshot_fill(&base, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    stand_pass(streamer, WIRE_SECOND);
+    answer_to(ask_of(0, WANTED, 0));
     ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+    ck_assert_int_eq(answer_to(ask_of(0, WANTED, SLOT))->type, WIRE_MESSAGE_SNAPSHOT);
 }
 
 /* 10 MB a second, which is all that is asked of a fetch while the group is at work, are 36 GB an hour; and by then

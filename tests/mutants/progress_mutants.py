@@ -1,0 +1,27 @@
+"""Mistakes that stop a connected majority."""
+
+FETCH = "smr/snapshot/fetch.c"
+STREAMER = "smr/snapshot/streamer.c"
+SLOTS = "smr/keeper/slots.c"
+
+PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
+    ("fetch waits for a dead source", FETCH, "!self->has_idle_offer || is_resumed", "latest > 0 || is_resumed",
+     "snapshots of a majority"),
+    ("fetch waits for a source that died halfway", FETCH, "wire_time_min(latest,", "wire_time_max(latest,",
+     "unit-smr"),
+    ("fetch drops a slow peer's first piece", FETCH, "owes_since[peer] == 0", "owes_since[peer] >= 0", "unit-smr"),
+    ("fetch never comes to the leader", FETCH, "self->tried | 1u << peer", "0", "unit-smr"),
+    ("fetch leaves a slow peer for a busy one", FETCH, "|= !denied->busy &&", "|=", "unit-smr"),
+    ("deaf reader keeps the streamer busy", STREAMER, "*last = piece->checksum;", "", "unit-smr"),
+    ("second reader locks the first one out", STREAMER, " && m->snapshot_ask.snapshot != self->snapshot;", ";",
+     "unit-smr"),
+    ("full replica cuts what a majority has not recorded", SLOTS, "!is_recorded(self, slot)", "!is_recorded(self, 0)",
+     "unit-smr"),
+    ("chosen slot is reported before it is recorded", "smr/keeper/compare.c", "answer.chosen > self->put_chosen",
+     "false", "unit-smr"),
+    ("log is cut amid a dispute", SLOTS, "(self->marks.opponents &", "(0 &", "wrong copies"),
+    ("deaf member stays in its chain", "smr/chain/forwarder_epoch.c", "stuck || is_deaf ||",
+     "stuck || (is_deaf && stuck) ||", "one member"),
+    ("surplus member leaves the chain to a dead one", "smr/chain/forwarder_epoch.c",
+     "lets_go(self, reached(self, now))", "lets_go(self, UINT64_MAX)", "one member"),
+]]
