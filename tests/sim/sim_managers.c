@@ -149,23 +149,27 @@ static void begin_anew(struct sim *sim, struct rebuild_output *out)
 static bool has_lost_orders(struct sim *sim, const struct wire_shape *rebuilt)
 {
     bool has_lost = rebuilt->orders != sim->shape.orders;
-    for (int i = 1; i < sim->group_count; i++)
+    for (int i = 1; i < sim->group_count; i++) {
+        const struct wire_plan *plan = &sim->groups[i].plan;
         has_lost |= sim_group_is_in_use(&sim->groups[i]) &&
-                    !sim_electorates_are_settled(sim, &sim->groups[i]);
+                    (plan->electorate.before != 0 || plan->electorate.voters != plan->wish ||
+                     plan->seats != plan->wish);
+    }
     return has_lost;
 }
 
-/* A server whose disk is lost cannot join without managers. */
+/* A server whose disk is lost cannot join without managers. One that has just moved is lost, too. */
 static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *map, uint32_t index,
                                         struct client_status *status)
 {
     const struct sim_cluster_group *group = sim_group_newest(sim, index / map->server_rf);
     const struct sim_node *seat = &sim->nodes[group->first_node + (int)(index % map->server_rf)];
     const struct sim_node *asked = sim_node_at(sim, sim_host_of(map->servers[index].address));
+    bool has_moved = seat->dir.host != sim_host_of(map->servers[index].address);
     *status = sim_health_status(sim, asked);
     if (asked != NULL && sim->admin.changes_access) /* as actors/net/key_list.c does */
         wire_figure_number(&status->figures, "keys.version", asked->dir.access_version);
-    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0,
+    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0 || has_moved,
                                    .sender = status->sender,
                                    .figures = wire_writer_span(&status->figures)};
 }

@@ -9,7 +9,7 @@
 #define LOOK_EVERY (100 * WIRE_MS)
 
 enum { STEPS = 32 }; /* of two elections, a session and a transaction, in a row */
-enum { NEW_CLIENT_CALLS = 8 };
+enum { NEW_CLIENT_CALLS = 8, STOPS_MAX = 4 };
 
 /* --- the minority ----------------------------------------------------------------------------- */
 
@@ -71,12 +71,19 @@ bool sim_minority_heal(struct sim *sim)
 
 /* --- silence ---------------------------------------------------------------------------------- */
 
-/* The only scaling: by the life's distance, its disks, and how long a deaf leader may lead on. */
+/* The only scaling, by what the life has drawn. */
 static wire_time silence_max(const struct sim *sim)
 {
     const struct sim_weather *w = &sim->weather;
-    return SILENCE_MAX + STEPS * (2 * w->distance + w->commit_min) +
-           wire_time_max(0, w->timing.step_down - smr_timing_default().step_down);
+    wire_time most = SILENCE_MAX + STEPS * (2 * w->distance + w->commit_min);
+    if (w->timing.step_down > smr_timing_default().step_down) /* a deaf leader leads on */
+        most += w->timing.step_down;
+    if (sim->chain) /* its failover may follow that of the managers */
+        most += SMR_CHAIN_LEASE_MAX + WIRE_SECOND;
+    if (w->refuses_inquiries ||
+        w->old > 0) /* clients repeat a lost call to an older server seldom */
+        most += 4 * CLIENT_TRY_TIMEOUT;
+    return most;
 }
 
 static bool is_silent(const struct sim *sim)
@@ -108,20 +115,22 @@ static void add_new_client(struct sim *sim)
     sim_client_replace(sim, &sim->clients[0], true);
 }
 
-void sim_serve_new_client(struct sim *sim)
-{
-    add_new_client(sim);
-    if (!serve(sim))
-        sim_fail(sim, "no call of a new client succeeds");
-}
-
 static bool serve_or_end_stops(struct sim *sim)
 {
-    while (!serve(sim)) {
+    for (int stops = 0; !serve(sim); stops++) {
+        if (stops == STOPS_MAX)
+            sim_fail(sim, "a known stop does not end");
         if (!sim_stop_end(sim))
             return false;
     }
     return true;
+}
+
+void sim_serve_new_client(struct sim *sim)
+{
+    add_new_client(sim);
+    if (!serve_or_end_stops(sim))
+        sim_fail(sim, "a healed cluster has to be salvaged");
 }
 
 bool sim_serve_by_majority(struct sim *sim)

@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <stddef.h>
 
+#include "client/core/core_inside.h"
 #include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
 #include "tools/monitor/trouble.h"
 
+#define WORK_GAP (WIRE_SECOND / 2)        /* between two steps of a replica that catches up */
 #define REBUILT_WITHIN (30 * WIRE_SECOND) /* the operator tries again and again */
 
 /* --- causes ----------------------------------------------------------------------------------- */
@@ -24,11 +26,33 @@ static bool has_unhealed_replica(const struct sim *sim, const struct sim_cluster
     return has;
 }
 
-/* The managers may still log the removal of a member that was silent before it was healed. */
-static bool lacks_last_member(const struct sim *sim, const struct sim_cluster_group *group)
+/* A chain may come to depend on an unhealed member: the managers may still log the removal of the
+ * healed one. */
+static bool lacks_majority(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    return group->protocol == WIRE_PROTOCOL_CHAIN && has_unhealed_replica(sim, group) &&
-           !sim_survives(sim, group, (struct sim_risk){0});
+    return sim_group_is_lost(sim, group) ||
+           (group->protocol == WIRE_PROTOCOL_CHAIN && has_unhealed_replica(sim, group) &&
+            !sim_survives(sim, group, (struct sim_risk){0}));
+}
+
+/* Only work counts: a replica that waits for a timeout is no excuse. */
+static bool is_catching_up(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    return sim->now - group->worked_at < WORK_GAP + 2 * sim->weather.distance;
+}
+
+/* Only a write's own partition knows its outcome, so its client waits a while for that one. */
+static bool was_removed_amid_write(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    for (int i = 0; i < sim->client_count && !sim_group_is_in_use(group); i++) {
+        const struct client_core *core = sim->clients[i].core;
+        for (uint32_t k = 0; k < core->request_room; k++) {
+            const struct request *request = core->requests[k];
+            if (request != NULL && request->group == group->group && request_is_in_doubt(request))
+                return group->group >= wire_map_partition_count(&sim->shape.map);
+        }
+    }
+    return false;
 }
 
 /* The absent replica may run an older version. Only a founder knows that the group is new. */
@@ -74,9 +98,11 @@ static bool rebuild_managers(struct sim *sim, struct sim_cluster_group *group)
     return salvage(sim);
 }
 
-static bool put_disks_back(struct sim *sim, struct sim_cluster_group *group)
+static bool bring_disks_back(struct sim *sim, struct sim_cluster_group *group)
 {
     sim_minority_heal(sim);
+    if (!sim_group_is_lost(sim, group))
+        return true;
     sim_wipe_check_stopped(sim, group);
     return sim_wipe_undo(sim, group) || salvage(sim);
 }
@@ -89,18 +115,20 @@ static bool start_replicas(struct sim *sim, struct sim_cluster_group *group)
 
 /* --- the table -------------------------------------------------------------------------------- */
 
+#define NO_PROBLEM NOTICE_KIND_END /* the cluster is well, and only that client waits */
 #define COUNTER(name) offsetof(struct sim_happenings, name)
 
 static const struct stop {
     bool (*is_cause)(const struct sim *sim, const struct sim_cluster_group *group);
     enum trouble_kind problem; /* that `status` must name for that group */
-    bool (*end)(struct sim *sim, struct sim_cluster_group *group); /* false: it has salvaged */
+    bool (*end)(struct sim *sim, struct sim_cluster_group *group); /* NULL: the stop passes */
     size_t counter;
 } stops[] = {
     {has_lost_managers, TROUBLE_STOPPED, rebuild_managers, COUNTER(stops_for_managers)},
-    {sim_group_is_lost, TROUBLE_STOPPED, put_disks_back, COUNTER(stops_for_disks)},
-    {lacks_last_member, TROUBLE_STOPPED, start_replicas, COUNTER(stops_for_member)},
+    {lacks_majority, TROUBLE_STOPPED, bring_disks_back, COUNTER(stops_for_disks)},
     {awaits_version, NOTICE_FEATURES_WAIT, start_replicas, COUNTER(stops_for_upgrade)},
+    {is_catching_up, TROUBLE_BEHIND, NULL, COUNTER(stops_for_transfer)},
+    {was_removed_amid_write, NO_PROBLEM, NULL, COUNTER(stops_for_removal)},
 };
 
 static bool names(const struct picture_trouble *found, size_t count, const struct stop *stop,
@@ -110,7 +138,7 @@ static bool names(const struct picture_trouble *found, size_t count, const struc
         if (found[i].kind == stop->problem && found[i].group == group->group)
             return true;
     }
-    return false;
+    return stop->problem == NO_PROBLEM;
 }
 
 bool sim_stop_end(struct sim *sim)
@@ -123,10 +151,10 @@ bool sim_stop_end(struct sim *sim)
                 !(names(status->troubles, status->trouble_count, stop, group) ||
                   names(status->notices, status->notice_count, stop, group)))
                 continue;
-            sim_note(sim, "---- ******** status says %s", trouble_word(stop->problem));
+            sim_note(sim, "---- ******** known stop %d of sim_stops.c", (int)(stop - stops) + 1);
             picture_free(&status);
             ++*(uint64_t *)(void *)((char *)sim->happenings + stop->counter);
-            return stop->end(sim, group);
+            return stop->end == NULL || stop->end(sim, group);
         }
     }
     sim_fail(sim, "no call succeeds, and this is no known stop; status says: %s",

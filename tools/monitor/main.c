@@ -141,9 +141,12 @@ static bool may_colour(void)
  * often as they like. */
 static bool may_pass(const struct picture *picture, int looks)
 {
-    if (picture->healthy || settings.json || picture->troubles[0].kind <= TROUBLE_STOPPED)
+    if (picture->healthy || settings.json)
         return false;
-    return looks < (picture->troubles[0].kind == TROUBLE_NO_LEADER ? ELECTION_LOOKS : 2);
+    enum trouble_kind worst = picture->troubles[0].kind;
+    if (worst == TROUBLE_NO_LEADER || worst == TROUBLE_LEADER_UNSEEN)
+        return looks < ELECTION_LOOKS;
+    return looks < 2 && (worst > TROUBLE_STOPPED || worst == TROUBLE_DISK_STALLS);
 }
 
 static struct picture *take_picture(struct gather *gather)

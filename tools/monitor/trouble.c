@@ -160,11 +160,11 @@ static bool group_lacks_only_voter(const struct subject *of, char text[PICTURE_R
     unsigned unpromised = 0;
     for (wire_replica r = 1; r < group->replica_count; r++) {
         const struct picture_replica *other = &group->replicas[r];
-        uint64_t round = picture_figure(other, "acceptor.promised_round").value;
+        struct picture_number round = picture_figure(other, "acceptor.promised_round");
         bool votes = other->state == PICTURE_UP && other->votes && !other->in_chain;
         voters += votes;
-        unpromised +=
-            votes && r < electorate->before && wire_electorate_is_after(electorate, round);
+        unpromised += votes && r < electorate->before && round.known &&
+                      wire_electorate_is_after(electorate, round.value);
     }
     if (voters == 0 || wire_electorate_keepers(electorate) != 1 ||
         (electorate->before == 1 && group->has_leader) ||
@@ -248,7 +248,7 @@ static bool restore_is_unfinished(const struct subject *of, char text[PICTURE_RE
 /* See smr/api/quest.h. With all replicas up it does not wait, or an older version is the reason. */
 static bool group_waits_for_features(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    return of->group->has_leader && of->group->up_count < of->group->needed &&
+    return of->group->has_leader && of->group->up_count < of->group->replica_count &&
            compare_pending_features(of->group) != 0 &&
            say(text, "%s: newer calls wait until each replica has been up since the upgrade",
                of->name);
@@ -536,8 +536,18 @@ static bool replica_kept_diverged_files(const struct subject *of, char text[PICT
            say(text, "%s had other data than its group, and has set them aside", of->name);
 }
 
+static bool is_catching_up(const struct picture_replica *replica)
+{
+    return picture_figure(replica, "fetch.bytes").value > 0 ||
+           replica->lag.value > WIRE_WINDOW_SLOTS;
+}
+
 static bool replica_is_behind(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
+    bool group_waits = of->group->takes_writes == PICTURE_UNPROVED ||
+                       !(of->group->has_leader || of->group->has_unseen_leader);
+    if (of->replica->state == PICTURE_UP && group_waits && is_catching_up(of->replica))
+        return say(text, "%s is catching up, and its group may wait for that", of->name);
     return of->replica->state == PICTURE_UP && of->replica->is_current == PICTURE_UNPROVED &&
            of->group->takes_writes == PICTURE_PROVED && !is_explained(of) &&
            say(text, "%s has not shown that it has its group's latest writes", of->name);
