@@ -16,7 +16,7 @@ from nodes import come_back, flags_of, restart, upgrade, wipe
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require, wait_level, wait_until
 
-ALL_FEATURES = 0x1f7b5ff   # WIRE_FEATURES_KNOWN without WIRE_FEATURES_OF_MESSAGES
+ALL_FEATURES = 0x3f7b5ff   # WIRE_FEATURES_KNOWN without WIRE_FEATURES_OF_MESSAGES
 
 
 def this_build() -> str:

@@ -86,6 +86,7 @@ enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
 
 /* (name, features): the releases that --compatible_with can name, the oldest first. */
 #define WIRE_RELEASES(X)                                                                           \
+    X("0.1.0", WIRE_FEATURES_FORMAT_6) /* the third of that name */                                \
     X("0.2.0", WIRE_FEATURES_FORMAT_8)                                                             \
     X("0.3.0", WIRE_FEATURES_FORMAT_9)                                                             \
     X("0.4.0", WIRE_FEATURES_FORMAT_10)
