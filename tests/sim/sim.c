@@ -5,8 +5,8 @@
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
-#include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_only_voter.h"
+#include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
 #include "tests/sim/sim_serial.h"
 #include "tests/sim/sim_truth.h"
@@ -261,8 +261,8 @@ static void spoil_replicas(struct sim *sim)
         sim_repair_spread_wrong_state(sim);
 }
 
-/* In some lives the idle cluster gets one more order, or just runs on. */
-static void finish(struct sim *sim)
+/* In some lives the idle cluster gets one more order, or just runs on. Returns false if only a salvage is left. */
+static bool finish(struct sim *sim)
 {
     finish_orders(sim);
     if (sim_chance(sim, 250)) {
@@ -275,9 +275,11 @@ static void finish(struct sim *sim)
     sim_chain_disks_put_back(sim);
     sim_start_clone(sim, &sim->nodes[sim->seed % 3 % (uint64_t)sim->node_count]);
     spoil_replicas(sim);
-    sim_only_voter_lose_disk(sim);
+    if (!sim_only_voter_lose_disk(sim))
+        return false;
     sim_serve_new_client(sim);
     sim_converge(sim);
+    return true;
 }
 
 static bool is_absent(const struct sim *sim, const struct sim_node *node)
@@ -336,9 +338,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     }
     sim_lines_lie(sim);
     live(sim, sim->faults_end + 1, NULL);
-    bool may_finish = sim_serve_by_majority(sim);
-    if (may_finish)
-        finish(sim);
+    bool may_finish = sim_serve_by_majority(sim) && finish(sim);
     sim_serial_check(sim, may_finish);
     sim_check_history(sim);
     sim_backup_check(sim);

@@ -70,8 +70,8 @@ void sim_far_elected(struct sim *sim, const struct sim_node *node)
 {
     struct sim_cluster_group *group = &sim->groups[node->group_index];
     struct sim_reign *last = &group->reign;
-    if (sim->weather.distance == 0 || !sim->weather.deaths_only)
-        return;
+    if (sim->weather.distance == 0 || !sim->weather.deaths_only || sim->now >= sim->faults_end)
+        return; /* healing may leave a leader deaf */
     if (is_deposed(last) && !last->contested)
         sim_fail(sim, "node %d takes over from node %d, which lives", node->index,
                  last->leader->index);

@@ -128,10 +128,23 @@ static void help(struct sim *sim, struct sim_node *node, const struct sim_direct
     node->dir = sim_copy_of(old);
 }
 
-void sim_only_voter_lose_disk(struct sim *sim)
+/* The old disk may have been elected before the others recorded the new one. Then it may have chosen
+ * slots alone, and the new disk rightly waits for the operator. Returns false if writes are lost. */
+static bool help_after_return(struct sim *sim, struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    if (!node->is_back ||
+        wire_electorate_of_round(node->elected.round) != group->plan.electorate.number ||
+        must_heal_itself(sim, group))
+        return true;
+    node->accepts_loss = others_hold_all(sim, group);
+    return node->accepts_loss;
+}
+
+bool sim_only_voter_lose_disk(struct sim *sim)
 {
     if (!can_change(sim) || !sim_draws(sim, "only voter loses its disk", 600))
-        return;
+        return true;
     const struct sim_cluster_group *group = sim_group_newest(sim, 0);
     struct sim_node *node = &sim->nodes[group->first_node];
     begin_change(sim, group);
@@ -151,9 +164,12 @@ void sim_only_voter_lose_disk(struct sim *sim)
         help(sim, node, &old);
     else if (sim_chance(sim, 400))
         bring_back(sim, node, &old);
+    sim_directory_free(&old);
+    if (!help_after_return(sim, node))
+        return false;
     await_order(sim);
     node->accepts_loss = false;
-    sim_directory_free(&old);
     sim_serve_new_client(sim);
     sim_converge(sim);
+    return true;
 }

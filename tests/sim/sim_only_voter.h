@@ -2,10 +2,12 @@
 #ifndef MADKV_TESTS_SIM_SIM_ONLY_VOTER_H
 #define MADKV_TESTS_SIM_SIM_ONLY_VOTER_H
 
+#include <stdbool.h>
+
 struct sim;
 
 /* Does that in some lives whose operator changes the number of replicas. The cluster must have
- * converged, and has again afterwards. */
-void sim_only_voter_lose_disk(struct sim *sim);
+ * converged, and has again afterwards. Returns false if only a salvage is left. */
+bool sim_only_voter_lose_disk(struct sim *sim);
 
 #endif

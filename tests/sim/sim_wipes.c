@@ -119,12 +119,12 @@ void sim_wipe_too_many(struct sim *sim, struct sim_cluster_group *group)
 /* The managers may remove a chain's other members just as one loses its disk. */
 bool sim_group_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    bool has_whole = group->chain.count == 0 || group->stage == WIRE_STAGE_ABSENT;
+    bool has_whole = group->chain.count == 0;
     for (int i = 0; i < group->replica_count; i++) {
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         has_whole |= sim_chain_is_whole_member(sim, node) && !node->dir.base_damaged;
     }
-    return group->doomed || !has_whole;
+    return group->stage != WIRE_STAGE_ABSENT && (group->doomed || !has_whole);
 }
 
 void sim_wipe_check_stopped(struct sim *sim, const struct sim_cluster_group *group)
