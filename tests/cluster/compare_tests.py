@@ -163,6 +163,26 @@ def wait_for_problem(cluster, word, *names):
         problem["node"] for problem in status["problems"] if problem["problem"] == word})
 
 
+def test_right_replica_can_be_kept_after_more_writes_than_a_log_holds(place):
+    flags = ["--allow_admin", "--checkpoint_mb", "1", "--log_tail_mb", "1"]
+    with place.cluster(managers=1, protocol=local.MULTIPAXOS, alarms=True, server_args=flags) as cluster:
+        diverge(place, cluster)
+        shutil.rmtree(cluster.data_path("s0.2"))
+        restart(cluster, "s0.2")
+        wait_until("voting", lambda: figure(cluster, "s0.2", "acceptor.admitted"))
+        wait_for_problem(cluster, "diverged", *SERVERS)
+        right = "s0.0" if figure(cluster, "s0.2", "peer_0.different_slot") else "s0.1"
+        kill(cluster, right)
+        put(cluster, "later", 300, "v" * 20000)
+        restart(cluster, right)
+        wait_for_problem(cluster, "diverged", *SERVERS)
+        insist(cluster, "keep", right)
+        require_health_is_true(cluster)
+        require(not is_set_aside(cluster, right, "diverged"), "the right replica has lost its data")
+        counts = count_of(cluster, "lost"), count_of(cluster, "later")
+        require(counts == (5 if right == "s0.0" else 0, 300), f"it has {counts} keys")
+
+
 def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
     with place.cluster(managers=1, protocol=local.MULTIPAXOS, alarms=True, server_args=["--allow_admin"]) as cluster:
         diverge(place, cluster)

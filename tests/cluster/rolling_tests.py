@@ -77,8 +77,8 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
     unanswered, and each costs a released client a second."""
     released, new = releases.programs(release), os.environ["MADKV_BUILD"]
     partitions, clients = (1, 2) if is_small else (2, 8)
-    way_back = {"MADKV_COMPATIBLE_WITH": "0.1.0"} if release == releases.FORMAT_6 else {}
-    with place.cluster(protocol=protocol, partitions=partitions, build=released, env=way_back) as cluster:
+    with place.cluster(protocol=protocol, partitions=partitions, build=released,
+                       env={"MADKV_COMPATIBLE_WITH": "0.1.0" if release == releases.FORMAT_6 else ""}) as cluster:
         with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load, \
                 resident_of(place, cluster, release):
             load.wait(CALLS)
@@ -91,7 +91,7 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
             if not is_small:   # small ones run beside other tests
                 report_pause(load, began_ns)
             require_versions(cluster)
-            if way_back:   # way_back_tests.py has the later releases
+            if release == releases.FORMAT_6:   # way_back_tests.py has the later releases
                 end(cluster, "s0.0")
                 cluster.restart("s0.0", build=released)
                 cluster.wait_healthy()

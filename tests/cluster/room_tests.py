@@ -169,6 +169,10 @@ def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
         followers = [name for name in cluster.servers if name != leader]
         for _ in range(30):  # the first begins a checkpoint, and the next is due a second later
             user.patient.delete("absent")
+        large = user.madkv.Check()
+        for number in range(800):
+            large.delete(f"{number:0500}")
+        user.patient.check(large)
         for name in followers:  # a kill waits for the end, and the other follower would hear a heartbeat meanwhile
             cluster.pause(name)
         kill(cluster, *followers)

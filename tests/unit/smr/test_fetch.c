@@ -42,6 +42,7 @@ TEST_LOOP(test_silent_peer_gets_no_extra_time_if_nothing_has_come_and_another_of
 {
     fetch.lost = 4;
     fetch.offers = _i == 0 ? 0 : 1U << 2;
+    fetch.has_idle_offer = _i == 1;
     while (fetch.deadline < 2 * fetch.timing.silence && counters.servers_given_up == 0) {
         want(fetch.deadline);
         smr_fetch_wake(&fetch, fetch.deadline, &out);
