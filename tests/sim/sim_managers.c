@@ -67,9 +67,27 @@ static bool have_joined(const struct sim *sim)
     return have;
 }
 
+/* A rebuild reads one directory, which must have the newest list of clients and a topology with life
+ * cycles. A server that has not heard the managers since their first moments lacks those. */
+static bool has_fit_directory(const struct sim *sim)
+{
+    uint64_t newest = 0;
+    bool has = false;
+    for (int i = sim->groups[1].first_node; i < sim->node_count; i++) {
+        struct wire_topology stored = sim_roles_stored_topology(sim, &sim->nodes[i]);
+        uint64_t version = sim->nodes[i].dir.access_version;
+        if (version >= newest) {
+            has = stored.shape.has_lifecycles || (has && version == newest);
+            newest = version;
+        }
+        wire_topology_free(&stored);
+    }
+    return has;
+}
+
 bool sim_managers_can_be_rebuilt(const struct sim *sim)
 {
-    return !sim->chain && sim->shape.orders == 0 && have_joined(sim);
+    return !sim->chain && sim->shape.orders == 0 && have_joined(sim) && has_fit_directory(sim);
 }
 
 static void lose(struct sim *sim)
