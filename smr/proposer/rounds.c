@@ -1,8 +1,10 @@
 /* Two optimisations of the leader: batching calls, and skipping its own vote. Neither affects what
  * is chosen: to the protocol in leading.c each looks like a slow message. */
 #include "smr/proposer/proposer_state.h"
+#include "wire/log/batch.h"
 
 enum { EAGER_TIME_HEARTBEATS = 10 }; /* at most */
+enum { COUNTED_COMMANDS_MAX = 16 };  /* in a larger batch a few PLAIN commands matter little */
 #define OWN_VOTE_SLACK (1 * WIRE_MS) /* commit times vary by this much anyway */
 
 /* --- gathering calls -------------------------------------------------------------------------- */
@@ -36,6 +38,20 @@ static wire_time round_due(const struct proposer *self)
                    : WIRE_NEVER;
     wire_time since = self->submits.calls[self->submits.first].since;
     return self->rounds < WIRE_ROUNDS_MAX ? since + self->timing.gather : WIRE_NEVER;
+}
+
+/* A node orders a PLAIN command by itself, such as the END of a transaction, so no call follows its
+ * answer. */
+uint32_t rounds_count_callers(const struct proposal *p)
+{
+    if (p->commands == 0 || p->commands > COUNTED_COMMANDS_MAX)
+        return p->commands;
+    uint32_t callers = p->commands;
+    struct wire_command command;
+    for (struct wire_batch rest = wire_batch_open(buf_span(p->batch));
+         wire_batch_next(&rest, &command);)
+        callers -= command.kind == WIRE_CALL_PLAIN;
+    return callers;
 }
 
 bool rounds_may_begin(struct proposer *self, wire_time now)

@@ -127,6 +127,7 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
             p->batch == NULL ? WIRE_NO_REPLICA : wire_batch_open(buf_span(p->batch)).origin;
         hedging_note_loss(self, now, p->slot, winner, out);
     }
+    uint32_t callers = has_won ? rounds_count_callers(p) : 0;
     base->chosen++;
     base->rounds--;
     base->flight_bytes -= instance->own->size;
@@ -135,7 +136,7 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
     buf_unref(&p->batch);
     phases_end(instance);
     hedging_count_wins(self, now, out);
-    return has_won ? p->commands : 0;
+    return callers;
 }
 
 void window_advance(struct quepaxa *self, wire_time now, struct smr_out *out)

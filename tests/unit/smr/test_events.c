@@ -9,6 +9,7 @@
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
 #include "wire/base/figures.h"
+#include "wire/log/batch.h"
 
 static void assert_figure(struct wire_reader *in, const char *name, const char *text)
 {
@@ -88,7 +89,10 @@ TEST(test_proposer_measures_the_stages_of_a_call)
     struct stand *stand = stand_proposer(3);
     struct wire_ballot ballot = campaign_open(stand, 0, 7);
     struct wire_message submit = FROM(API, 0, SUBMIT, .submit = {.tag = 1});
-    submit.payload = text_buf("x");
+    struct wire_writer bytes = {0};
+    wire_command_encode(&(struct wire_command){.kind = WIRE_CALL_WRITE, .tag = 1}, &bytes);
+    submit.payload = buf_copy(wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
     submit.submit.at = (uint64_t)stand->now - 5;
     stand_feed(stand, submit);
     stand->now += 40;

@@ -90,6 +90,24 @@ TEST(test_gather_waits_for_the_clients_of_the_last_round)
     assert_round(4, 4);
 }
 
+TEST_LOOP(test_gather_waits_after_a_write_but_not_after_a_command_of_the_node, 0, 2)
+{
+    const struct wire_command first = {.kind = _i == 0 ? WIRE_CALL_WRITE : WIRE_CALL_PLAIN};
+    struct wire_writer bytes = {0};
+    wire_command_encode(&first, &bytes);
+    stand_feed(stand, FROM(API, 0, SUBMIT, .payload = buf_copy(wire_writer_span(&bytes))));
+    stand_settle(stand);
+    assert_round(2, 1);
+    submit(1);
+    campaign_accepted(stand, 1, ballot, 2);
+    campaign_accepted(stand, 2, ballot, 2);
+    stand_settle(stand);
+    if (first.kind == WIRE_CALL_WRITE)
+        submit(1);
+    assert_round(3, first.kind == WIRE_CALL_WRITE ? 2 : 1);
+    wire_writer_free(&bytes);
+}
+
 TEST(test_gather_goes_without_those_who_do_not_come)
 {
     answer_four();
