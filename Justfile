@@ -247,6 +247,12 @@ bench-memory values='256' scene='all' *rest:
     @tools/build rel
     @exec tools/bench/memory "$@"
 
+# measure gets, scans, puts and a backup of a server whose data are four times its memory
+[group('5 measure'), no-exit-message]
+bench-cold records='1500000' runs='3' *rest:
+    @tools/build rel
+    @exec tools/bench/cold "$@"
+
 # measure how long it takes to grow from two partitions to four under load, and what that costs the clients
 [group('5 measure'), no-exit-message]
 bench-resize records='1000000' rf='3' rate_mb='0' *rest:

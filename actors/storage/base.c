@@ -12,6 +12,7 @@
 #include "actors/os/clock.h"
 #include "actors/os/disk.h"
 #include "actors/storage/retired.h"
+#include "actors/storage/state_record.h"
 #include "smr/machine.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
@@ -20,7 +21,8 @@
 #define MAP_STEP_BYTES ((ptrdiff_t)4 << 20)
 #define MAP_AHEAD_LIMIT (200 * WIRE_MS)
 
-const char *const base_names[BASE_TABLES] = {[KV] = "kv", [KV2] = "kv2", [META] = "meta", [RUNS] = RUNS_NAME};
+const char *const base_names[BASE_TABLES] = {
+    [KV] = "kv", [KV2] = "kv2", [META] = "meta", [RUNS] = RUNS_NAME, [EXPIRIES] = EXPIRY_NAME};
 
 /* --- damage ----------------------------------------------------------------------------------- */
 
@@ -127,24 +129,27 @@ _Noreturn void base_die(const struct base *self, const char *what, int code)
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-static struct span value_in(struct span record)
-{
-    return span_of(record.data + BASE_HASH_BYTES, record.size - BASE_HASH_BYTES);
-}
-
 bool base_is_sound(const char *table, struct span key, struct span record)
 {
     if (table != NULL && strcmp(table, RUNS_NAME) == 0)
         key = runs_hashed_key(key);
-    return record.size >= BASE_HASH_BYTES &&
-           smr_pair_hash(key, value_in(record)) == wire_get_u64(record.data);
+    return state_record_open(key, record, &(struct state_record){0});
 }
 
 struct span base_open_record(const struct base *self, struct span key, struct span record)
 {
-    if (!base_is_sound(NULL, key, record))
+    struct state_record opened;
+    if (!state_record_open(key, record, &opened))
         base_damaged(self, "the checksum of a record does not fit");
-    return value_in(record);
+    return opened.value;
+}
+
+struct smr_weight base_weigh_record(const struct base *self, struct span key, struct span record)
+{
+    struct state_record opened;
+    if (!state_record_open_head(key, record, &opened))
+        base_damaged(self, "the checksum of a record does not fit");
+    return smr_weight_of(opened.value, opened.hash);
 }
 
 struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key)
@@ -168,13 +173,12 @@ int base_put_record(const struct base *self, MDB_dbi table, struct span key, str
                     unsigned flags)
 {
     MDB_val at = database_val(key);
-    MDB_val room = {.mv_size = BASE_HASH_BYTES + value.size};
+    bool may_guard = table != self->tables[META] && base_has_format(self, WIRE_RECORD_FORMAT_EXPIRIES);
+    MDB_val room = {.mv_size = state_record_size(value.size, may_guard)};
     int code = mdb_put(self->writer, table, &at, &room, MDB_RESERVE | flags);
     if (code != 0)
         return code;
-    uint8_t *to = room.mv_data;
-    wire_put_u64(to, smr_pair_hash(table == self->tables[RUNS] ? runs_hashed_key(key) : key, value));
-    memcpy(to + BASE_HASH_BYTES, value.data, value.size);
+    state_record_write(table == self->tables[RUNS] ? runs_hashed_key(key) : key, value, room.mv_data, room.mv_size);
     return 0;
 }
 
@@ -203,8 +207,10 @@ static const struct smr_base_ops base_ops = {
     .scan = base_scan,
     .scan_except = base_scan_except,
     .scan_reverse = base_scan_reverse,
+    .scan_expiries = base_scan_expiries,
     .image = base_image,
     .announce = base_announce,
+    .announce_expiries = base_announce_expiries,
     .begin = base_begin,
     .put = base_put,
     .commit = base_commit,
@@ -272,7 +278,7 @@ static int open_tables(struct base *self)
     if (code != 0)
         return code;
     for (int i = 0; i < BASE_TABLES && code == 0; i++)
-        code = mdb_dbi_open(self->writer, base_names[i], i == RUNS ? 0 : MDB_CREATE, &self->tables[i]);
+        code = mdb_dbi_open(self->writer, base_names[i], i >= RUNS ? 0 : MDB_CREATE, &self->tables[i]);
     if (code == 0 || code == MDB_NOTFOUND)
         code = mdb_dbi_open(self->writer, NULL, 0, &table_of_tables);
     if (code == 0)
@@ -296,7 +302,7 @@ static int open_file(struct base *self)
 {
     mdb_env_set_userctx(self->env, self);
     mdb_env_set_assert(self->env, base_on_assertion);
-    switch (database_open(self->env, self->path, MDB_NOTLS, self->problem, sizeof self->problem)) {
+    switch (database_open(self->env, self->path, MDB_NOTLS | MDB_NORDAHEAD, self->problem, sizeof self->problem)) {
     case WIRE_OK:
         return 0;
     case WIRE_FULL:
@@ -374,9 +380,11 @@ void base_set_format(struct base *self, const _Atomic uint8_t *format)
  * advice. */
 static void show(const uint8_t *from, ptrdiff_t step, uint64_t bytes, wire_time end)
 {
-    for (uint64_t done = 0; done < bytes && clock_now() < end; done += MAP_STEP_BYTES, from += step)
+    for (uint64_t done = 0; done < bytes && clock_now() < end; done += MAP_STEP_BYTES, from += step) {
+        read_ahead_value(span_of(from, MAP_STEP_BYTES));
         if (madvise((void *)(uintptr_t)from, MAP_STEP_BYTES, MADV_POPULATE_READ) != 0)
             return;
+    }
 }
 
 /* LMDB does not say where its map is, but each value that it gives lies in it. So it goes from one of them to both

@@ -6,13 +6,15 @@
  *                                     "current" -> [hash u64]["kv2"]; without it kv is
  *                                     "mark"    -> [hash u64][mark of what is staged]
  *                            runs     recent checkpoints of a large state (actors/storage/runs/runs.h)
+ *                            expiries the keys with a TTL, by time (actors/storage/expiry/expiry_runs.h)
  *
  * One of the two tables of pairs is the base; in the other one a snapshot is staged. To install it is to
  * change one word, in the transaction that also writes its image; the table that was the base is emptied
  * in another one. A table that is neither the base nor marked is emptied when it is opened.
  *
  * The hash is of the value, seeded with the key's, so that a value under a wrong key is noticed too. It
- * is checked whenever the value is read. A checkpoint takes effect with one synchronous write transaction.
+ * is checked whenever the value is read. A long value has a second hash, of its head (actors/storage/state_record.h).
+ * A checkpoint takes effect with one synchronous write transaction.
  *
  * A record that does not fit its hash, an error of LMDB's that says that the file makes no sense, a failed
  * assertion of LMDB's, and a comparison that does not fit (smr/snapshot/scrub.h) are damage, and nothing more is read
@@ -46,7 +48,8 @@ enum wire_error base_open(const char *directory, struct base **base,
 /* What the log beside it has in its own file (store_spare) need not be left to it on the disk. Call it before other
  * threads use the base. */
 void base_set_log_spare(struct base *base, const _Atomic uint64_t *spare);
-/* Runs are written only while this format (store_format) keeps older programs out. Call it likewise. */
+/* Runs, the expiry index and hashes of heads are written only while this format (store_format) keeps older
+ * programs out. Call it likewise. */
 void base_set_format(struct base *base, const _Atomic uint8_t *format);
 /* Whether a record of the state's file fits its hash. table: its name; NULL: the key is a pair's own. */
 bool base_is_sound(const char *table, struct span key, struct span record);

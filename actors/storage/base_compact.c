@@ -37,7 +37,9 @@ void base_measure(struct base *self)
     atomic_store(&self->run_bytes, run_bytes);
     atomic_store(&self->tree, database_tree(txn, pairs) + run_bytes);
     atomic_store(&self->pairs, database_table_bytes(txn, pairs) + run_bytes);
-    atomic_store(&self->beside, staged + database_table_bytes(txn, self->tables[META]));
+    base_expiry_measure(self, txn);
+    atomic_store(&self->beside, staged + atomic_load(&self->expiry.bytes) +
+                                    database_table_bytes(txn, self->tables[META]));
     mdb_txn_abort(txn);
     base_note_allocated(self);
 }
@@ -101,6 +103,7 @@ static wire_time step(void *base, wire_time now)
     if (self->writer != NULL || self->has_staged)
         return now + WIRE_SECOND;
     bool merges = base_merge_is_due(self) && base_merge_step(self);
+    merges |= base_expiry_step(self);
     if (!merges)
         base_measure_gaps(self);
     struct smr_base_size size = size_for(self, atomic_load(&self->live));
@@ -109,8 +112,8 @@ static wire_time step(void *base, wire_time now)
                                    .tables = self->tables,
                                    .names = base_names,
                                    .count = base_table_count(self),
-                                   .large = {self->current, RUNS},
-                                   .large_count = self->tables[RUNS] == 0 ? 1 : 2,
+                                   .large = {self->current, RUNS, EXPIRIES},
+                                   .large_count = 1 + base_table_count(self) - RUNS,
                                    .is_sound = base_is_sound,
                                    .failed = base_on_assertion,
                                    .step_bytes = STEP_BYTES,
@@ -129,6 +132,7 @@ static void figures(const void *base, struct wire_writer *out)
     wire_figure_number(out, "state.run_bytes", atomic_load(&self->run_bytes));
     wire_figure_number(out, "state.merged_bytes", atomic_load(&self->merge.moved_bytes));
     wire_figure_number(out, "state.merge_debt_bytes", atomic_load(&self->merge.debt));
+    wire_figure_number(out, "state.expiry_index_bytes", atomic_load(&self->expiry.bytes));
     wire_figure_number(out, "state.compacting", atomic_load(&self->is_compacting));
 }
 

@@ -1,7 +1,7 @@
 /* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
  * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
  * snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs, base_compact.c
- * gives disk space back, base_space.c reserves and measures it. */
+ * gives disk space back, base_space.c reserves and measures it, and expiry/expiry_write.c keeps the expiry index. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -12,17 +12,15 @@
 #include "actors/storage/base_room.h"
 #include "actors/storage/compaction.h"
 #include "actors/storage/database.h"
+#include "actors/storage/expiry/expiry_runs.h"
 #include "actors/storage/runs/run_filter.h"
 #include "actors/storage/runs/runs.h"
 
-enum {
-    BASE_TABLES = 4,
-    BASE_HASH_BYTES = 8, /* in front of each value */
-};
+enum { BASE_TABLES = 5 };
 
 /* The LMDB tables. One of KV and KV2 holds the base's pairs, the other those of a snapshot that is
- * being staged. META holds all other records. RUNS is made with the first run. */
-enum table { KV, KV2, META, RUNS };
+ * being staged. META holds all other records. The last two are made when they are first needed. */
+enum table { KV, KV2, META, RUNS, EXPIRIES };
 
 extern const char *const base_names[BASE_TABLES];
 
@@ -42,12 +40,22 @@ struct base_merge {
     _Atomic uint64_t moved_bytes;    /* of keys and values, since the start */
 };
 
+/* The expiry index after the last transaction. */
+struct base_expiry {
+    bool has_list;           /* else there is no index, though its blocks may be left */
+    struct expiry_list list; /* empty if there is none */
+    _Atomic uint64_t bytes;  /* of its table */
+    const struct smr_expiry_changes
+        *changes; /* of the checkpoint under way; NULL: it drops the index */
+    uint64_t (*time_of)(struct span head); /* as last announced, or NULL */
+};
+
 struct base {
     struct smr_base interface;   /* the public operations */
     char *directory;             /* the replica's directory */
     char *path;                  /* the state's directory inside it */
     MDB_env *env;                /* the environment */
-    MDB_dbi tables[BASE_TABLES]; /* by enum table; 0: RUNS is not there */
+    MDB_dbi tables[BASE_TABLES]; /* by enum table; 0: it is not made yet */
     MDB_txn *reader;             /* the applier's; reset between reads */
     size_t reader_id;            /* id of the transaction that it saw last ... */
     struct runs reader_runs;     /* ... and where the pairs were then; tree 0: unknown */
@@ -64,7 +72,7 @@ struct base {
     _Atomic uint64_t unpinned;     /* of `unused`, what an open view does not keep from use */
     _Atomic uint64_t extent;       /* bytes of the file after the last transaction; of them ... */
     _Atomic uint64_t pairs;        /* ... those of the base's pairs, ... */
-    _Atomic uint64_t beside;       /* ... and those of the image and of a staged snapshot */
+    _Atomic uint64_t beside;       /* ... and those of the other tables */
     _Atomic uint64_t added;        /* bytes of new pages that the last checkpoint may have needed */
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
     _Atomic uint64_t reserved;     /* bytes that the file has allocated behind its last page */
@@ -80,6 +88,7 @@ struct base {
     struct run_filter *filter;  /* of the runs' keys */
     struct base_run run;        /* see there */
     struct base_merge merge;    /* likewise */
+    struct base_expiry expiry;  /* likewise */
     const _Atomic uint8_t *format; /* of the directory; NULL: unknown */
     bool has_staged;               /* the staging table is not empty */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
@@ -105,6 +114,8 @@ void base_drop_aside(struct base *self);
 
 /* Checks the record's hash and returns its value. A record with a wrong hash ends the process. */
 struct span base_open_record(const struct base *self, struct span key, struct span record);
+/* Likewise, for the record's head. */
+struct smr_weight base_weigh_record(const struct base *self, struct span key, struct span record);
 /* Returns a key's value, valid until the transaction ends; .data is NULL if there is none. */
 struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key);
 /* Returns a copy of a record in META, or NULL if there is none. */
@@ -119,7 +130,12 @@ struct runs base_runs(const struct base *self, MDB_txn *txn);
 /* Returns how many of `tables` are there. */
 static inline size_t base_table_count(const struct base *self)
 {
-    return self->tables[RUNS] == 0 ? BASE_TABLES - 1 : BASE_TABLES;
+    return (size_t)RUNS + (self->tables[RUNS] != 0) + (self->tables[EXPIRIES] != 0);
+}
+/* Older programs refuse a directory only by its format, so the file may hold nothing that is newer. */
+static inline bool base_has_format(const struct base *self, uint8_t format)
+{
+    return self->format != NULL && atomic_load(self->format) >= format;
 }
 /* Records in a table, as the transaction that writes sees it. */
 uint64_t base_count(const struct base *self, MDB_dbi table);
@@ -127,7 +143,9 @@ uint64_t base_count(const struct base *self, MDB_dbi table);
 /* --- base_read.c: as smr/base.h says ---------------------------------------------------------- */
 
 struct buf *base_get(void *base, struct span key);
-size_t base_weigh(void *base, struct span key, uint64_t *hash);
+struct smr_weight base_weigh(void *base, struct span key);
+bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
+                        void *context);
 struct buf *base_image(void *base);
 void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context);
 void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
@@ -160,6 +178,10 @@ enum wire_error base_install(void *base, struct span image);
 void base_begin_writing(struct base *self, bool staged);
 /* Commits it, or aborts it if `code` is an error. Returns true if the disk was full. */
 bool base_end_transaction(struct base *self);
+/* Makes the tables up to `last` that are missing. That commits the transaction, and begins the next. */
+void base_make_tables(struct base *self, enum table last);
+/* A key that is not there is no error. */
+int base_delete_record(const struct base *self, MDB_dbi table, struct span key);
 /* leaf_bytes: as of base_room_note_change. */
 void base_put_in_tree(struct base *self, struct span key, struct span value, size_t leaf_bytes);
 /* Returns the sizes that base_room_need asks for. Any thread. */
@@ -205,6 +227,16 @@ void base_merge_pay_debt(struct base *self);
 bool base_merge_is_due(struct base *self);
 /* There must be a run. Returns false if the disk had no room. */
 bool base_merge_step(struct base *self);
+
+/* --- expiry/expiry_write.c --------------------------------------------------------------------- */
+
+void base_announce_expiries(void *base, const struct smr_expiry_changes *changes);
+/* Call it in the transaction that writes the image. Without announced changes it drops the index. */
+void base_expiry_write(struct base *self);
+/* Call it between transactions. Returns false if no step was due, or the disk had no room. */
+bool base_expiry_step(struct base *self);
+/* Sets `expiry` from the file. */
+void base_expiry_measure(struct base *self, MDB_txn *txn);
 
 /* --- base_compact.c ---------------------------------------------------------------------------- */
 

@@ -34,7 +34,7 @@ static const struct runs *runs_to_read(struct base *self, MDB_txn *txn)
     return &self->reader_runs;
 }
 
-/* The value of a key in the base, good until end_reading, or .data NULL: there is none. */
+/* The record of a key in the base, good until end_reading, or .data NULL: there is none. */
 static struct span look_up(struct base *self, struct span key)
 {
     MDB_val record;
@@ -46,26 +46,46 @@ static struct span look_up(struct base *self, struct span key)
         return (struct span){0};
     if (code != 0)
         base_die(self, "cannot read", code);
-    return base_open_record(self, key, database_span(record));
+    return database_span(record);
 }
 
 struct buf *base_get(void *base, struct span key)
 {
     struct base *self = base;
-    struct span value = look_up(self, key);
-    struct buf *copy = value.data == NULL ? NULL : buf_copy(value);
+    struct span record = look_up(self, key);
+    struct buf *copy = record.data == NULL ? NULL : buf_copy(base_open_record(self, key, record));
     end_reading(self);
     return copy;
 }
 
-size_t base_weigh(void *base, struct span key, uint64_t *hash)
+struct smr_weight base_weigh(void *base, struct span key)
 {
     struct base *self = base;
-    struct span value = look_up(self, key);
-    if (value.data != NULL)
-        *hash = wire_get_u64(value.data - BASE_HASH_BYTES); /* base_find has checked it */
+    struct span record = look_up(self, key);
+    struct smr_weight weight =
+        record.data == NULL ? (struct smr_weight){0} : base_weigh_record(self, key, record);
     end_reading(self);
-    return value.size;
+    return weight;
+}
+
+bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit, void *context)
+{
+    struct base *self = base;
+    struct expiry_cursor cursor = {.txn = begin_reading(self)};
+    struct expiry_list list;
+    struct smr_expiry entry;
+    bool holds;
+    cursor.table = self->tables[EXPIRIES];
+    int code = expiry_list_load(&list, cursor.txn, cursor.table);
+    if (code == 0 && list.is_whole)
+        code = expiry_cursor_open(&cursor, list.runs, list.count, after);
+    while (code == 0 && (code = expiry_cursor_next(&cursor, &entry, &holds)) == 0 &&
+           visit(context, entry, holds))
+        continue;
+    if (code != 0 && code != MDB_NOTFOUND)
+        base_die(self, "cannot read", code);
+    end_reading(self);
+    return list.is_whole;
 }
 
 struct buf *base_image(void *base)

@@ -10,7 +10,7 @@ enum {
     CHANGE_BYTES_MIN = 1536,         /* that a machine counts for a change */
     BRANCH_PAGES = 3,                /* above a leaf */
     RUNS_PAGES = 256,                /* that a small change may rewrite in the runs */
-    PAGE_HEAD_BYTES = 24,            /* of a large value's first page, with the pair's hash */
+    PAGE_HEAD_BYTES = 32,            /* of a large value's first page, with the pair's hashes */
     RECORD_SLACK_BYTES = 64,         /* of a record: hash, node and index beside key and value */
     RESERVE_BYTES = 4 * 1024 * 1024, /* new writes leave so much to the checkpoints that follow */
     BRANCH_SHARE = 16,               /* of a tree, what is above its leaves */

@@ -37,12 +37,10 @@ static struct change *changes_of(const struct base *self, size_t *count)
 
 /* --- collecting ------------------------------------------------------------------------------- */
 
-/* Older programs do not know runs, and refuse a directory only by its format. */
 void base_announce(void *base, uint64_t pairs)
 {
     struct base *self = base;
-    self->run.is_open =
-        self->format != NULL && atomic_load(self->format) >= WIRE_RECORD_FORMAT_RUNS;
+    self->run.is_open = base_has_format(self, WIRE_RECORD_FORMAT_RUNS);
     self->run.pairs = pairs;
 }
 
@@ -101,21 +99,6 @@ static void plan(struct base *self, struct change *changes, size_t count)
 
 /* --- preparing -------------------------------------------------------------------------------- */
 
-/* Other threads can use a table only after the transaction that opened it, so it gets its own. */
-static void make_table(struct base *self)
-{
-    MDB_dbi table;
-    self->code = mdb_dbi_open(self->writer, RUNS_NAME, MDB_CREATE, &table);
-    if (base_end_transaction(self))
-        return;
-    pthread_mutex_lock(&self->view_lock);
-    pthread_mutex_lock(&self->read_lock);
-    self->tables[RUNS] = table;
-    pthread_mutex_unlock(&self->read_lock);
-    pthread_mutex_unlock(&self->view_lock);
-    base_begin_writing(self, false);
-}
-
 /* A crash or a full disk may have left a part of a run. */
 static int delete_unfinished(struct base *self)
 {
@@ -168,8 +151,7 @@ static void append(struct base *self, const struct change *change, struct wire_w
     uint8_t hash[sizeof(uint64_t)];
     if (hashes->size == 0)
         run_filter_clear(self->filter, self->runs.end);
-    if (self->tables[RUNS] == 0)
-        make_table(self);
+    base_make_tables(self, RUNS);
     wire_put_u64(hash, wire_hash(change->key));
     wire_write_raw(hashes, span_of(hash, sizeof hash));
     run_filter_add(self->filter, self->runs.end, wire_get_u64(hash));

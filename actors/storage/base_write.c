@@ -11,7 +11,7 @@ enum {
     ROOM_EVERY = 16384, /* changes between checks of free space: LMDB may write before a commit */
 };
 
-static int delete_record(const struct base *self, MDB_dbi table, struct span key)
+int base_delete_record(const struct base *self, MDB_dbi table, struct span key)
 {
     MDB_val at = database_val(key);
     int code = mdb_del(self->writer, table, &at, NULL);
@@ -58,11 +58,31 @@ void base_begin_writing(struct base *self, bool staged)
     self->room.is_retry = !staged && atomic_load(&self->full);
 }
 
+/* Other threads can use a table only after the transaction that opened it, so it gets its own. */
+void base_make_tables(struct base *self, enum table last)
+{
+    for (size_t next; self->code == 0 && (next = base_table_count(self)) <= last;) {
+        MDB_dbi table;
+        self->code = mdb_dbi_open(self->writer, base_names[next], MDB_CREATE, &table);
+        if (base_end_transaction(self))
+            return;
+        pthread_mutex_lock(&self->view_lock);
+        pthread_mutex_lock(&self->read_lock);
+        self->tables[next] = table;
+        pthread_mutex_unlock(&self->read_lock);
+        pthread_mutex_unlock(&self->view_lock);
+        base_begin_writing(self, false);
+    }
+}
+
 void base_begin(void *base)
 {
-    base_merge_pay_debt(base);
-    base_begin_writing(base, false);
-    base_drop_unfinished(base);
+    struct base *self = base;
+    base_merge_pay_debt(self);
+    base_begin_writing(self, false);
+    base_drop_unfinished(self);
+    if (self->expiry.changes != NULL)
+        base_make_tables(self, EXPIRIES);
 }
 
 /* A key that follows the last one without a record between may be the highest of all. Appending it
@@ -84,7 +104,7 @@ void base_put_in_tree(struct base *self, struct span key, struct span value, siz
         return;
     base_room_note_change(&self->room, key, value, leaf_bytes);
     compaction_note(&self->compaction, COMPACTION_TREE, key, value.size);
-    self->code = value.size == 0 ? delete_record(self, self->tables[self->target], key)
+    self->code = value.size == 0 ? base_delete_record(self, self->tables[self->target], key)
                                  : put_pair(self, key, value, leaf_bytes == 0);
     unsigned copies = self->target == self->current ? base_remove_from_runs(self, key) : 0;
     base_room_note_pages(&self->room, copies);
@@ -174,6 +194,7 @@ enum wire_error base_commit(void *base, struct span image)
 {
     struct base *self = base;
     uint64_t run_bytes = self->run.is_open ? base_write_collected(self) : 0;
+    base_expiry_write(self);
     put_beside(self, "image", image);
     atomic_store(&self->added, self->room.added);
     crash_at(CRASH_CHECKPOINT_BEFORE);
@@ -227,7 +248,7 @@ void base_unstage(void *base)
     struct base *self = base;
     base_stage(self, true);
     if (self->code == 0)
-        self->code = delete_record(self, self->tables[META], span_text("mark"));
+        self->code = base_delete_record(self, self->tables[META], span_text("mark"));
     end_writing(self);
 }
 
@@ -236,12 +257,13 @@ enum wire_error base_install(void *base, struct span image)
     struct base *self = base;
     compaction_abandon(&self->compaction);
     base_begin_writing(self, true);
+    base_expiry_write(self);
     put_beside(self, "image", image);
     put_beside(self, "current", span_text(base_names[self->target]));
     if (self->code == 0)
-        self->code = delete_record(self, self->tables[META], span_text("mark"));
+        self->code = base_delete_record(self, self->tables[META], span_text("mark"));
     if (self->code == 0)
-        self->code = delete_record(self, self->tables[META], span_text(RUNS_NAME));
+        self->code = base_delete_record(self, self->tables[META], span_text(RUNS_NAME));
     if (self->code == 0 && self->tables[RUNS] != 0)
         self->code = mdb_drop(self->writer, self->tables[RUNS], 0);
     crash_at(CRASH_INSTALL_BEFORE);

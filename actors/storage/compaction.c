@@ -199,8 +199,10 @@ static int copy_parts(struct compaction *self, const struct compaction_file *fil
 
 static bool has_changed_keys(const struct compaction *self)
 {
-    return self->large[COMPACTION_TREE].changed.size > 0 ||
-           self->large[COMPACTION_RUNS].changed.size > 0;
+    for (size_t i = 0; i < COMPACTION_TABLES; i++)
+        if (self->large[i].changed.size > 0)
+            return true;
+    return false;
 }
 
 /* A step also copies as much as was written ahead of it, so that it catches up under any load. */
@@ -247,7 +249,10 @@ static int compare_counts(const struct step *step, MDB_dbi from, MDB_dbi to)
 
 static bool is_large(const struct compaction_file *file, size_t table)
 {
-    return table == file->large[0] || table == file->large[file->large_count - 1];
+    for (size_t i = 0; i < file->large_count; i++)
+        if (table == file->large[i])
+            return true;
+    return false;
 }
 
 static int complete(const struct compaction *self, const struct compaction_file *file)
@@ -428,12 +433,15 @@ void compaction_reopen(struct compaction *self, const struct compaction_file *fi
     char problem[DATABASE_PROBLEM_BYTES];
     uint64_t old_bytes = database_extent(*file->env);
     int old_file = -1;
+    unsigned flags = 0;
+    mdb_env_get_flags(*file->env, &flags);
     join_closer(self);
     mdb_env_get_fd(*file->env, &old_file);
     self->old_file = fcntl(old_file, F_DUPFD_CLOEXEC, 0);
     int code = replace_environment(file);
     if (code == 0 &&
-        database_reopen(*file->env, file->directory, MDB_NOTLS, problem, sizeof problem) != WIRE_OK)
+        database_reopen(*file->env, file->directory, flags & (MDB_NOTLS | MDB_NORDAHEAD), problem,
+                        sizeof problem) != WIRE_OK)
         die(file, problem);
     if (code == 0)
         code = open_tables(file);

@@ -1,7 +1,7 @@
 /* Gives disk space back while a replica serves. LMDB reuses the free pages of a file but never
  * shortens it, so a compaction copies the records into a new file, which replaces the old one.
  *
- * A file has one or two large tables and some small ones. The large ones are copied in short steps,
+ * A file has up to three large tables and some small ones. The large ones are copied in short steps,
  * in the order of their keys, and the owner goes on writing to the old file between the steps. It
  * reports each key that it writes (compaction_note), and the next step copies that key again. The
  * last step adds the small tables, so both files then hold the same records.
@@ -32,7 +32,7 @@
 #define COMPACTION_RETRY (10 * WIRE_SECOND)
 
 /* The large tables of a file. */
-enum compaction_table { COMPACTION_TREE, COMPACTION_RUNS, COMPACTION_TABLES };
+enum compaction_table { COMPACTION_TREE, COMPACTION_RUNS, COMPACTION_EXPIRIES, COMPACTION_TABLES };
 
 /* The file, as its owner sees it now. */
 struct compaction_file {

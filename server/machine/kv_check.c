@@ -14,6 +14,7 @@ struct before {
     struct span value;     /* without its head; valid until the next use of the store */
     struct kv_head head;   /* its version and expiry */
     uint64_t life;         /* a TTL that only begins when the prepared write commits; or 0 */
+    bool lacks_value;      /* the pair is there, but only its head was read */
 };
 
 /* Only a member of a reservation gets past the lock of a prepared write. It sees that write. */
@@ -27,31 +28,35 @@ static bool look_at_prepared(const struct kv_store *store, struct span key, stru
     *before = (struct before){.key = key};
     if (change.use == KV_USE_WRITES &&
         (change.head.expiry == 0 || change.head.expiry > store->now_ms))
-        *before = (struct before){key, {.is_there = true}, change.value, change.head, change.life};
+        *before =
+            (struct before){key, {.is_there = true}, change.value, change.head, change.life, false};
     return true;
 }
 
 /* Reads a pair into *before, unless it is there already: the guard and the effect of a
- * compare-and-set share one search. */
-static void look(struct kv_store *store, struct span key, struct before *before)
+ * compare-and-set share one search. reads: the caller needs the value. */
+static void look(struct kv_store *store, struct span key, bool reads, struct before *before)
 {
-    if (before->key.size > 0 && span_equal(before->key, key))
+    if (before->key.size > 0 && span_equal(before->key, key) && !(reads && before->lacks_value))
         return;
     if (store->view == NULL && look_at_prepared(store, key, before))
         return;
     *before = (struct before){.key = key};
     if (store->view == NULL)
-        before->found = kv_store_find(store, key, true);
+        before->found = kv_store_find(store, key, reads);
     else
         before->found.is_there = kv_view_get(store, key, &before->found.value);
-    if (before->found.is_there)
+    before->lacks_value = before->found.is_there && before->found.value.size == 0;
+    if (before->lacks_value)
+        before->head = (struct kv_head){before->found.version, before->found.expiry};
+    else if (before->found.is_there)
         before->value = kv_value_read(before->found.value, &before->head);
 }
 
 bool kv_check_has_expiry(struct kv_store *store, struct span key)
 {
     struct before before = {0};
-    look(store, key, &before);
+    look(store, key, false, &before);
     return before.head.expiry != 0;
 }
 
@@ -63,7 +68,7 @@ static bool holds(struct kv_store *store, const struct wire_guard *guard, struct
         const struct wire_range range = wire_range_of(guard->value);
         return kv_range_holds(store, &range);
     }
-    look(store, guard->key, before);
+    look(store, guard->key, guard->kind == WIRE_GUARD_VALUE, before);
     switch (guard->kind) {
     case WIRE_GUARD_ABSENT:
         return !before->found.is_there;
@@ -114,7 +119,7 @@ void kv_check_add_guards(struct kv_store *store, const struct wire_check *check,
             add_range_item(store, check->guards[i].value, items);
             continue;
         }
-        look(store, check->guards[i].key, &before);
+        look(store, check->guards[i].key, i == broken, &before);
         struct wire_item item = {.found = before.found.is_there, .version = before.head.version};
         item.life = kv_life_left(before.head.expiry, store->asked_ms);
         item.has_value = i == broken && before.found.is_there;
@@ -200,7 +205,8 @@ static enum wire_check_outcome plan_effects(struct kv_store *store, const struct
             room->plans[i].writes = false;
             add_page(store, effect->value, &scanned, room);
         } else {
-            look(store, effect->key, before);
+            look(store, effect->key,
+                 effect->kind != WIRE_EFFECT_PUT && effect->kind != WIRE_EFFECT_DELETE, before);
             outcome = plan_effect(effect, before, version, store->asked_ms, &room->plans[i],
                                   &room->items);
             copied_bytes += effect->kind == WIRE_EFFECT_LIVE ? before->value.size : 0;
@@ -244,7 +250,7 @@ struct span kv_check_value(struct kv_store *store, const struct wire_effect *eff
 {
     if (effect->kind == WIRE_EFFECT_LIVE) {
         struct before before = {0};
-        look(store, effect->key, &before);
+        look(store, effect->key, true, &before);
         return before.value;
     }
     if (effect->kind != WIRE_EFFECT_ADD)
@@ -276,11 +282,11 @@ bool kv_check_renews(struct kv_store *store, const struct wire_check *check)
     return found.is_there && found.expiry != 0;
 }
 
-static void renew(struct kv_store *store, const struct wire_effect *effect,
-                  const struct before *before, struct kv_check_room *room,
-                  struct wire_writer *answer)
+static void renew(struct kv_store *store, const struct wire_effect *effect, struct before *before,
+                  struct kv_check_room *room, struct wire_writer *answer)
 {
     struct kv_plan plan;
+    look(store, effect->key, true, before);
     wire_checked_begin(answer, WIRE_CHECK_HELD, 0, 1);
     plan_effect(effect, before, before->head.version, store->asked_ms, &plan, answer);
     kv_store_renew(store, &plan.found, effect->key,

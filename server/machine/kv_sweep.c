@@ -7,6 +7,7 @@ enum {
     /* The applier does nothing else while it walks. */
     WALK_PAIRS = 4096,            /* at a time ... */
     WALK_BYTES = 4 * 1024 * 1024, /* ... or until their values are so many bytes */
+    UNSAVED_KEYS_MAX = 4096,      /* by which sweeps may outrun the writers during one checkpoint */
 };
 
 void kv_sweep_free(struct kv_sweep *self)
@@ -17,8 +18,8 @@ void kv_sweep_free(struct kv_sweep *self)
 
 void kv_sweep_restart(struct kv_sweep *self)
 {
-    wire_writer_clear(&self->walked);
-    self->has_walked = self->is_full = false;
+    self->refill = KV_REFILL_DUE;
+    self->is_full = false;
 }
 
 enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store)
@@ -28,34 +29,79 @@ enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *
     if (store->expiring == 0 && store->deals.kept_count == 0 &&
         store->deals.lock_queue.count == 0 && store->share.held_until_ms == 0)
         return SMR_URGE_NONE;
-    return self->is_full ? SMR_URGE_NOW : SMR_URGE_SOON;
+    /* Sweeps are quicker than checkpoints, and would use up the room for the clients' changes. */
+    bool waits = store->is_frozen && store->expiring + UNSAVED_KEYS_MAX <= store->frozen_expiring;
+    return self->is_full && !waits ? SMR_URGE_NOW : SMR_URGE_SOON;
 }
 
 /* --- pairs that the index lacks --------------------------------------------------------------- */
 
+/* One step of a refill. */
 struct walk {
-    struct kv_due *due;         /* the index of expiries */
-    struct wire_writer *walked; /* the last key */
-    size_t pairs;               /* so far */
-    size_t bytes;               /* of their values */
-    bool has_stopped;           /* before the last pair */
+    struct kv_sweep *sweep;
+    struct kv_store *store;
+    size_t pairs;     /* so far */
+    size_t bytes;     /* of their values */
+    bool has_stopped; /* the refill needs another step */
 };
 
-static bool walk_over(void *context, struct span key, struct span stored)
+/* Returns false if the step ends behind this pair. */
+static bool goes_on(struct walk *walk, struct span key, size_t bytes)
 {
-    struct walk *walk = context;
-    kv_due_move(walk->due, key, 0, kv_value_expiry(stored));
     walk->pairs++;
-    walk->bytes += stored.size;
+    walk->bytes += bytes;
     if (walk->pairs < WALK_PAIRS && walk->bytes < WALK_BYTES)
         return true;
-    wire_writer_clear(walk->walked);
-    wire_write_raw(walk->walked, key);
+    wire_writer_clear(&walk->sweep->walked);
+    wire_write_raw(&walk->sweep->walked, key);
     walk->has_stopped = true;
     return false;
 }
 
-/* A walk pays only once the index has room for the dropped keys. */
+static bool add_pair(void *context, struct span key, struct span stored)
+{
+    struct walk *walk = context;
+    kv_due_move(&walk->store->due, key, 0, kv_value_expiry(stored));
+    return goes_on(walk, key, stored.size);
+}
+
+/* The entries ascend, so the refill ends where a full index has dropped keys. */
+static bool add_entry(void *context, struct smr_expiry entry, bool holds)
+{
+    struct walk *walk = context;
+    struct kv_due *due = &walk->store->due;
+    if (due->dropped != 0 && entry.time_ms >= due->dropped)
+        return false;
+    if (holds && !kv_store_is_unsaved(walk->store, entry.key))
+        kv_due_move(due, entry.key, 0, entry.time_ms);
+    walk->sweep->walked_ms = entry.time_ms;
+    return goes_on(walk, entry.key, 0);
+}
+
+static void add_unsaved(struct kv_store *store, const struct kv_tree *changes)
+{
+    for (const struct kv_record *change = kv_tree_seek(changes, span_of(NULL, 0), false);
+         change != NULL; change = kv_tree_next(change))
+        kv_due_move(&store->due, change->key, 0,
+                    kv_value_expiry(kv_store_stored(store, change->key)));
+}
+
+/* The store indexes each later change itself. So a pair that is saved now either stays in the base
+ * as it is, or needs no refill. */
+static void begin_refill(struct kv_sweep *self, struct kv_store *store)
+{
+    bool may_have_index = store->base != NULL && store->base->ops->scan_expiries != NULL;
+    self->walked_ms = self->refill == KV_REFILL_DONE ? store->due.dropped : 0;
+    self->refill = may_have_index ? KV_REFILL_FROM_INDEX : KV_REFILL_FROM_PAIRS;
+    wire_writer_clear(&self->walked);
+    store->due.dropped = 0;
+    if (may_have_index) {
+        add_unsaved(store, &store->frozen);
+        add_unsaved(store, &store->active);
+    }
+}
+
+/* A refill pays only once the index has room for the dropped keys. */
 static bool wants_dropped(const struct kv_store *store)
 {
     const struct kv_due *due = &store->due;
@@ -65,19 +111,26 @@ static bool wants_dropped(const struct kv_store *store)
 
 bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store)
 {
-    return (!self->has_walked || wants_dropped(store)) && store->due.count < store->expiring;
+    return (self->refill != KV_REFILL_DONE || wants_dropped(store)) &&
+           store->due.count < store->expiring;
 }
 
-/* The store indexes changed pairs itself, so one walk finds the rest. */
 void kv_sweep_index(struct kv_sweep *self, struct kv_store *store)
 {
-    if (self->has_walked) {
+    struct walk walk = {.sweep = self, .store = store};
+    if (self->refill == KV_REFILL_DUE || self->refill == KV_REFILL_DONE)
+        begin_refill(self, store);
+    const struct smr_expiry after = {self->walked_ms, wire_writer_span(&self->walked)};
+    if (self->refill == KV_REFILL_FROM_INDEX &&
+        !store->base->ops->scan_expiries(store->base->self, after, add_entry, &walk)) {
+        self->refill = KV_REFILL_FROM_PAIRS;
         wire_writer_clear(&self->walked);
-        store->due.dropped = 0;
     }
-    struct walk walk = {.due = &store->due, .walked = &self->walked};
-    kv_store_walk(store, wire_writer_span(&self->walked), true, span_of(NULL, 0), walk_over, &walk);
-    self->has_walked = !walk.has_stopped;
+    if (self->refill == KV_REFILL_FROM_PAIRS)
+        kv_store_walk(store, wire_writer_span(&self->walked), true, span_of(NULL, 0), add_pair,
+                      &walk);
+    if (!walk.has_stopped)
+        self->refill = KV_REFILL_DONE;
 }
 
 /* --- sweeping --------------------------------------------------------------------------------- */
@@ -106,7 +159,7 @@ bool kv_sweep_run(struct kv_sweep *self, struct kv_store *store, struct span key
     size_t count = 0;
     bool removed = false;
     while (wire_kv_sweep_next(&in, &key)) {
-        struct kv_found found = kv_store_find(store, key, true);
+        struct kv_found found = kv_store_find(store, key, false);
         bool has_expired =
             found.bytes > 0 && !found.is_there && !kv_deals_name_key(&store->deals, key);
         has_expired = has_expired && !kv_share_spares(&store->share, key);

@@ -11,10 +11,19 @@
 #include "server/store/kv_store.h"
 #include "smr/machine.h"
 
+/* A refill adds the keys that the index in memory lacks (server/store/kv_due.h). */
+enum kv_refill {
+    KV_REFILL_DUE,        /* none has begun since the store was restored */
+    KV_REFILL_FROM_INDEX, /* it reads the base's expiry index, as far as memory holds it */
+    KV_REFILL_FROM_PAIRS, /* it reads all pairs, because the base has no such index */
+    KV_REFILL_DONE,       /* the index lacks only the keys that it has dropped */
+};
+
 /* Zero-initialised: nothing is known yet. */
 struct kv_sweep {
-    struct wire_writer walked; /* the store's pairs up to this key are in its index */
-    bool has_walked;           /* all of them are */
+    enum kv_refill refill;
+    struct wire_writer walked; /* the last key that the refill has read ... */
+    uint64_t walked_ms;        /* ... and its expiry, if it came from the base's index */
     struct wire_writer keys;   /* scratch */
     bool is_full; /* the last SWEEP had as many keys as one may have: there may be more */
 };

@@ -58,29 +58,31 @@ static bool is_gone(struct kv_store *self, struct span stored)
     return gone;
 }
 
-/* While pairs have an expiry its value tells whether this one has. */
+bool kv_store_is_unsaved(const struct kv_store *self, struct span key)
+{
+    return find_change(self, key, kv_tree_find(&self->active, key)) != NULL;
+}
+
 struct kv_found kv_store_find(struct kv_store *self, struct span key, bool reads)
 {
     struct kv_found found = {.active = kv_tree_find(&self->active, key)};
     const struct kv_record *change = find_change(self, key, found.active);
-    if (change != NULL) {
-        found.value = change->value;
-        found.bytes = change->value.size;
-        found.hash = change->hash;
-    } else if (reads || self->expiring > 0) {
-        found.value = read_base(self, key);
-        found.bytes = found.value.size;
-        found.hash = smr_pair_hash(key, found.value);
+    struct smr_weight weight = {0};
+    struct kv_head head;
+    if (change != NULL || reads) {
+        found.value = change != NULL ? change->value : read_base(self, key);
+        weight = smr_weight_of(found.value, change != NULL ? change->hash : smr_pair_hash(key, found.value));
     } else if (self->base != NULL) {
-        found.bytes = self->base->ops->weigh(self->base->self, key, &found.hash);
+        weight = self->base->ops->weigh(self->base->self, key);
     }
-    found.is_there = found.bytes > 0;
-    if (self->expiring > 0) {
-        found.expiry = kv_value_expiry(found.value);
-        found.is_there = found.is_there && !is_gone(self, found.value);
-        if (!found.is_there)
-            found.value = span_of(NULL, 0);
-    }
+    kv_value_read(smr_weight_head(&weight), &head);
+    found.bytes = weight.bytes;
+    found.hash = weight.hash;
+    found.expiry = head.expiry;
+    found.version = head.version;
+    found.is_there = found.bytes > 0 && !is_gone(self, smr_weight_head(&weight));
+    if (!found.is_there)
+        found.value = span_of(NULL, 0);
     return found;
 }
 
@@ -99,6 +101,15 @@ static void keep_old_value(struct kv_store *self, const struct kv_found *found, 
     struct buf *saved = change == NULL && found->bytes > 0 ? self->base->ops->get(self->base->self, key) : NULL;
     kv_undo_add(&self->undo, key, change != NULL ? change->value : buf_span(saved));
     buf_unref(&saved);
+}
+
+static const struct kv_record *put_change(struct kv_store *self, const struct kv_found *found, struct span key,
+                                          struct span value)
+{
+    uint64_t old_expiry = found->active != NULL ? found->active->old_expiry : found->expiry;
+    struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
+    record->old_expiry = old_expiry;
+    return record;
 }
 
 /* is_own: watchers hear of it. */
@@ -121,12 +132,12 @@ static void replace(struct kv_store *self, const struct kv_found *found, struct 
     if (value.size > 0) {
         self->records++;
         self->bytes += key.size + value.size;
-        const struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
+        const struct kv_record *record = put_change(self, found, key, value);
         self->hash_sum += record->hash;
         if (is_own)
             kv_history_note(&self->history, WIRE_EVENT_PUT, record->key, record->value, kv_store_watched_hash(self));
     } else if (was_there && self->base != NULL) {
-        kv_tree_put(&self->active, found->active, key, value);
+        put_change(self, found, key, value);
     } else if (was_there) {
         kv_tree_remove(&self->active, key);
     }
@@ -392,6 +403,7 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->active = (struct kv_tree){.is_brief = true};
     self->is_frozen = true;
     self->frozen_records = self->records;
+    self->frozen_expiring = self->expiring;
     self->skipped = 0;
     uint32_t values = part_values(self);
     wire_write_array(part, values);
@@ -413,16 +425,43 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
         kv_deals_encode(&self->deals, part);
 }
 
+/* The caller frees the entries. */
+static struct smr_expiry_changes list_expiry_changes(const struct kv_store *self)
+{
+    struct smr_expiry_changes changes = {.time_of = kv_value_expiry};
+    uint64_t expiring_before = self->frozen_expiring;
+    for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false); record != NULL;
+         record = kv_tree_next(record)) {
+        uint64_t expiry = kv_value_expiry(record->value);
+        if (expiry == record->old_expiry)
+            continue;
+        if (changes.entries == NULL)
+            changes.entries = wire_alloc(2 * self->frozen.count * sizeof *changes.entries);
+        if (record->old_expiry != 0)
+            changes.entries[changes.count++] = (struct smr_expiry){record->old_expiry, record->key};
+        if (expiry != 0)
+            changes.entries[changes.count++] = (struct smr_expiry){expiry, record->key};
+        expiring_before += (uint64_t)(record->old_expiry != 0) - (uint64_t)(expiry != 0);
+    }
+    changes.had_none = expiring_before == 0;
+    return changes;
+}
+
 enum wire_error kv_store_save(const struct kv_store *self, struct span image)
 {
     const struct smr_base *base = self->base;
+    struct smr_expiry_changes changes = list_expiry_changes(self);
+    if (base->ops->announce_expiries != NULL)
+        base->ops->announce_expiries(base->self, &changes);
     if (base->ops->announce != NULL)
         base->ops->announce(base->self, self->frozen_records);
     base->ops->begin(base->self);
     for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false);
          record != NULL; record = kv_tree_next(record))
         base->ops->put(base->self, record->key, record->value);
-    return base->ops->commit(base->self, image);
+    enum wire_error error = base->ops->commit(base->self, image);
+    free(changes.entries);
+    return error;
 }
 
 void kv_store_thaw(struct kv_store *self)
@@ -453,8 +492,10 @@ bool kv_store_unfreeze(struct kv_store *self)
         return false;
     for (const struct kv_record *change = kv_tree_seek(&self->frozen, span_of(NULL, 0), false); change != NULL;
          change = kv_tree_next(change)) {
-        if (kv_tree_find(&self->active, change->key) == NULL)
-            kv_tree_set(&self->active, change->key, change->value);
+        struct kv_record *active = (struct kv_record *)kv_tree_find(&self->active, change->key);
+        if (active == NULL)
+            active = kv_tree_put(&self->active, NULL, change->key, change->value);
+        active->old_expiry = change->old_expiry;
     }
     kv_store_thaw(self);
     return true;

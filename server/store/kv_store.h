@@ -38,6 +38,7 @@ struct kv_store {
     struct kv_tree frozen;       /* changes being written down */
     bool is_frozen;              /* there are some */
     uint64_t frozen_records;     /* `records` when they were frozen */
+    uint64_t frozen_expiring;    /* `expiring` at that time */
     uint64_t skipped;            /* deletes in memory that scans have passed since then */
     uint64_t scanned_bytes;      /* as in struct smr_summary */
     uint64_t records;            /* pairs in all */
@@ -94,6 +95,7 @@ struct kv_found {
     size_t bytes;                   /* of the value that is stored, also of a pair that has expired; 0: none is */
     uint64_t hash;                  /* of that pair, as of smr_pair_hash */
     uint64_t expiry;                /* likewise; 0: none */
+    uint64_t version;               /* likewise */
     const struct kv_record *active; /* its change in the active map; NULL: none is there */
 };
 
@@ -118,6 +120,8 @@ void kv_store_scan_all(struct kv_store *self, const struct wire_bounds *bounds, 
 /* The same in ascending order. */
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
+/* Returns true if a change in memory replaces what the base has under the key. */
+bool kv_store_is_unsaved(const struct kv_store *self, struct span key);
 /* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */
 uint64_t kv_store_digest(const struct kv_store *self);
 

@@ -163,8 +163,7 @@ void kv_tree_set(struct kv_tree *self, struct span key, struct span value)
     kv_tree_put(self, find(self, key), key, value);
 }
 
-const struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key,
-                                    struct span value)
+struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key, struct span value)
 {
     struct kv_record *record = (struct kv_record *)found; /* this map's, so it may change it */
     if (record != NULL && record->value.size == value.size) {

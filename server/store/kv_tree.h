@@ -18,6 +18,7 @@ struct kv_record {
     RB_ENTRY(kv_record) link; /* its place in the tree */
     struct kv_record *chain;  /* the next one in its bucket */
     uint64_t hash;            /* of key and value: this record's share of the map's hash */
+    uint64_t old_expiry;      /* the owner's note: the key's expiry before this map changed it */
     struct span key;          /* points into bytes */
     struct span value;        /* points into bytes, behind the key */
     uint8_t bytes[];          /* key, value */
@@ -54,8 +55,7 @@ const struct kv_record *kv_tree_previous(const struct kv_record *record);
 /* Copies both spans, which must not point into this map. */
 void kv_tree_set(struct kv_tree *self, struct span key, struct span value);
 /* The same where what kv_tree_find says of the key is known: no second search. Returns the record. */
-const struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key,
-                                    struct span value);
+struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key, struct span value);
 /* Was there one. */
 bool kv_tree_remove(struct kv_tree *self, struct span key);
 

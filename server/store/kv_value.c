@@ -1,6 +1,7 @@
 #include "server/store/kv_value.h"
 
 #include <assert.h>
+#include "smr/base.h"
 #include "wire/base/hash.h"
 
 enum {
@@ -11,6 +12,7 @@ enum {
 
 static_assert(HEAD_BYTES_MIN + 16 <= WIRE_STORED_BYTES_MAX - WIRE_VALUE_BYTES_MAX,
               "a head fits before any value");
+static_assert(HEAD_BYTES_MIN + 16 == SMR_HEAD_BYTES, "a base tells a head without its value");
 
 struct span kv_value_store(const struct kv_head *head, struct span value, struct wire_writer *room)
 {

@@ -1,6 +1,7 @@
 #include "smr/memory/memory_base.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdlib.h>
 #include "smr/machine.h"
 
@@ -23,6 +24,9 @@ struct memory_base {
     struct pairs staged; /* durable: the snapshot that takes shape */
     struct buf *mark;    /* durable: how far it has; NULL: nothing is staged */
     struct pairs begun;  /* of the checkpoint or stage in the making, in the order put */
+    struct pairs expiries; /* durable: the expiry index, with keys as of index_key ... */
+    bool has_index;        /* ... if there is one */
+    const struct smr_expiry_changes *changes; /* of the next checkpoint, or NULL */
     bool open;           /* there is one */
     bool afresh;         /* it is a stage, and begins with nothing */
     bool full;           /* commits find no room */
@@ -85,13 +89,12 @@ static struct buf *memory_get(void *self, struct span key)
     return pair->damaged || pair->hidden ? NULL : buf_ref(pair->value);
 }
 
-static size_t memory_weigh(void *self, struct span key, uint64_t *hash)
+static struct smr_weight memory_weigh(void *self, struct span key)
 {
     struct buf *value = memory_get(self, key);
-    size_t bytes = buf_span(value).size;
-    *hash = smr_pair_hash(key, buf_span(value));
+    struct smr_weight weight = smr_weight_of(buf_span(value), smr_pair_hash(key, buf_span(value)));
     buf_unref(&value);
-    return bytes;
+    return weight;
 }
 
 /* Of a view a hidden pair is left out; see smr_memory_base_hide for the base itself. */
@@ -187,12 +190,73 @@ static enum wire_error end(struct memory_base *base, struct pairs *pairs, struct
     return WIRE_OK;
 }
 
+/* Returns bytes that sort as the entry does. */
+static struct buf *index_key(struct smr_expiry entry)
+{
+    struct wire_writer bytes = {0};
+    uint64_t time = htobe64(entry.time_ms);
+    wire_write_raw(&bytes, span_of(&time, sizeof time));
+    wire_write_raw(&bytes, entry.key);
+    struct buf *key = buf_copy(wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+    return key;
+}
+
+static void add_or_remove(struct pairs *index, struct smr_expiry entry)
+{
+    struct pair pair = {.key = index_key(entry)};
+    pair.value = holds(index, seek(index, buf_span(pair.key), false), buf_span(pair.key)) ? NULL : pair.key;
+    store(index, &pair);
+    buf_unref(&pair.key);
+}
+
+/* As a real base, it trusts the announced changes, and reads the pairs only if it had no index. */
+static void update_index(struct memory_base *base)
+{
+    const struct smr_expiry_changes *changes = base->changes;
+    bool builds = changes != NULL && !base->has_index && !changes->had_none;
+    if (!base->has_index)
+        empty(&base->expiries);
+    base->has_index = changes != NULL;
+    for (size_t i = 0; changes != NULL && !builds && i < changes->count; i++)
+        add_or_remove(&base->expiries, changes->entries[i]);
+    for (size_t i = 0; builds && i < base->pairs.count; i++) {
+        struct smr_expiry entry = {changes->time_of(buf_span(base->pairs.at[i].value)), buf_span(base->pairs.at[i].key)};
+        if (entry.time_ms != 0)
+            add_or_remove(&base->expiries, entry);
+    }
+}
+
+static void memory_announce_expiries(void *self, const struct smr_expiry_changes *changes)
+{
+    ((struct memory_base *)self)->changes = changes;
+}
+
+static bool memory_scan_expiries(void *self, struct smr_expiry after, smr_expiry_visit *visit, void *context)
+{
+    const struct memory_base *base = self;
+    struct buf *from = index_key(after);
+    bool goes_on = base->has_index;
+    for (size_t i = seek(&base->expiries, buf_span(from), true); goes_on && i < base->expiries.count; i++) {
+        const struct span bytes = buf_span(base->expiries.at[i].key);
+        uint64_t time;
+        memcpy(&time, bytes.data, sizeof time);
+        struct smr_expiry entry = {be64toh(time), span_of(bytes.data + sizeof time, bytes.size - sizeof time)};
+        goes_on = visit(context, entry, true);
+    }
+    buf_unref(&from);
+    return base->has_index;
+}
+
 static enum wire_error memory_commit(void *self, struct span image)
 {
     struct memory_base *base = self;
     enum wire_error error = end(base, &base->pairs, &base->image, image);
     if (error == WIRE_OK)
         base->image_damaged = base->is_crowded = false;
+    if (error == WIRE_OK)
+        update_index(base);
+    base->changes = NULL;
     return error;
 }
 
@@ -234,7 +298,7 @@ static enum wire_error memory_install(void *self, struct span image)
     base->staged = old;
     buf_unref(&base->image);
     base->image = buf_copy(image);
-    base->image_damaged = false;
+    base->image_damaged = base->has_index = false;
     memory_unstage(base);
     return WIRE_OK;
 }
@@ -291,11 +355,13 @@ static void release(struct memory_base *self)
     empty(&self->pairs);
     empty(&self->staged);
     empty(&self->begun);
+    empty(&self->expiries);
     buf_unref(&self->image);
     buf_unref(&self->mark);
     free(self->pairs.at);
     free(self->staged.at);
     free(self->begun.at);
+    free(self->expiries.at);
     free(self);
 }
 
@@ -332,7 +398,9 @@ static const struct smr_base_ops memory_ops = {
     .weigh = memory_weigh,
     .scan = memory_scan,
     .scan_reverse = memory_scan_reverse,
+    .scan_expiries = memory_scan_expiries,
     .image = memory_image,
+    .announce_expiries = memory_announce_expiries,
     .begin = memory_begin,
     .put = memory_put,
     .commit = memory_commit,
@@ -409,6 +477,7 @@ void smr_memory_base_crash(struct smr_base base)
     assert(base.ops == &memory_ops);
     struct memory_base *self = base.self;
     empty(&self->begun);
+    self->changes = NULL;
     self->open = false;
 }
 

@@ -16,7 +16,6 @@
 #include "tools/inspect/report.h"
 
 enum {
-    TABLES_MAX = 4,
     TABLE_NAME_BYTES = 64,
     MAP_BYTES = 1 << 20, /* LMDB maps what the file has in use, if that is more */
 };
@@ -27,13 +26,13 @@ enum {
 static void measure(void *context)
 {
     const struct inspect_tables *tables = context;
-    MDB_dbi found[TABLES_MAX], names;
+    MDB_dbi found[DATABASE_TABLES_MAX], names;
     MDB_cursor *cursor;
     MDB_val key, value;
     size_t count = 0;
     if (mdb_dbi_open(tables->txn, NULL, 0, &names) != 0 || mdb_cursor_open(tables->txn, names, &cursor) != 0)
         return;
-    while (count < TABLES_MAX && mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == 0) {
+    while (count < DATABASE_TABLES_MAX && mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == 0) {
         char name[TABLE_NAME_BYTES];
         snprintf(name, sizeof name, "%.*s", (int)key.mv_size, (const char *)key.mv_data);
         count += mdb_dbi_open(tables->txn, name, 0, &found[count]) == 0;
@@ -57,7 +56,7 @@ static void open_tables(void *context)
     int code = mdb_env_create(&tables->env);
     if (code == 0) {
         inspect_guard_assertions(tables->env);
-        code = mdb_env_set_maxdbs(tables->env, TABLES_MAX);
+        code = mdb_env_set_maxdbs(tables->env, DATABASE_TABLES_MAX);
     }
     if (code == 0)
         code = mdb_env_set_mapsize(tables->env, MAP_BYTES);

@@ -7,17 +7,16 @@
 
 #include "actors/storage/base.h"
 #include "actors/storage/database.h"
+#include "actors/storage/expiry/expiry_runs.h"
 #include "actors/storage/runs/runs.h"
+#include "actors/storage/state_record.h"
 #include "client/cli/line.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"
 #include "smr/applier/session.h"
 #include "tools/inspect/guard.h"
 #include "tools/inspect/report.h"
-#include "wire/base/hash.h"
 #include "wire/cli/text.h"
-
-enum { HASH_BYTES = 8 };
 
 static const char foreign_advice[] = "give it back its own state; or move only `state` away and start the "
                                      "replica: it takes its state from its log and the others";
@@ -30,10 +29,10 @@ static void note(struct inspect_report *report, const char *what)
 /* The value in a record; false: its hash does not fit it or its key. */
 static bool open_record(struct span key, struct span record, struct span *value)
 {
-    if (record.size < HASH_BYTES)
-        return false;
-    *value = span_of(record.data + HASH_BYTES, record.size - HASH_BYTES);
-    return wire_hash_seeded(*value, wire_hash(key)) == wire_get_u64(record.data);
+    struct state_record opened = {0};
+    bool is_sound = state_record_open(key, record, &opened);
+    *value = opened.value;
+    return is_sound;
 }
 
 static void add_plain(struct span bytes, struct wire_writer *out)
@@ -73,7 +72,7 @@ static void visit_pair(struct inspect_report *report, const struct inspect_table
     report->pair_count++;
     report->pair_bytes += key.size + record.size;
     if (open_record(key, record, &value)) {
-        report->pair_bytes -= HASH_BYTES;
+        report->pair_bytes -= record.size - value.size;
         if (report->calls != NULL && report->identity.group != WIRE_GROUP_MANAGERS && !has_expired(report, value))
             write_call(report, key, kv_value_of(value));
         return;
@@ -134,6 +133,14 @@ static void visit_for_merge(struct inspect_report *report, const struct inspect_
         note(report, "the list of a run's keys: the checksum does not fit");
 }
 
+static void visit_expiries(struct inspect_report *report, const struct inspect_tables *tables, struct span key,
+                           struct span record)
+{
+    (void)tables;
+    if (!base_is_sound(EXPIRY_NAME, key, record))
+        note(report, "a block of the expiry index: the checksum does not fit");
+}
+
 /* A walk through the tree and its runs, to be guarded. */
 struct merge {
     struct inspect_report *report;
@@ -191,6 +198,7 @@ void inspect_state(struct inspect_report *report, const struct inspect_tables *t
         walk_with_runs(report, tables, tree);
     else
         inspect_walk(report, tables, tree, visit_pair);
+    inspect_walk(report, tables, EXPIRY_NAME, visit_expiries);
 }
 
 /* Alone in its group a replica has logged whatever it applied. */

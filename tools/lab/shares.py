@@ -1,7 +1,8 @@
-"""Gives processes a fixed small share of a processor each, by cgroups of version 1 or 2. It needs root."""
+"""Gives processes a fixed small share of a processor or of the memory, by cgroups of version 1 or 2. It needs root."""
 
 import contextlib
 import os
+import re
 from collections.abc import Iterable, Iterator
 
 from lab.cluster import ClusterError
@@ -11,13 +12,24 @@ ROOT = "/sys/fs/cgroup"
 QUOTA_US = 1000  # in each period; the least that the kernel allows
 
 
-@contextlib.contextmanager
-def limited(pids: Iterable[int], share: float) -> Iterator[None]:
+def limited(pids: Iterable[int], share: float) -> contextlib.AbstractContextManager[None]:
     """Within the block each process gets at most that share of one processor."""
     period_us = round(QUOTA_US / share)
     top, limits = ROOT, {"cpu.max": f"{QUOTA_US} {period_us}"}
     if not os.path.exists(f"{ROOT}/cgroup.controllers"):
         top, limits = f"{ROOT}/cpu", {"cpu.cfs_period_us": str(period_us), "cpu.cfs_quota_us": str(QUOTA_US)}
+    return in_groups(pids, top, limits)
+
+
+def with_memory(pid: int, limit_bytes: int) -> contextlib.AbstractContextManager[None]:
+    """Within the block the process gets at most so much more memory, page cache included."""
+    if own := re.search(r"^\d+:memory:(.*)", read(f"/proc/{pid}/cgroup"), re.M):
+        return in_groups([pid], f"{ROOT}/memory{own[1]}", {"memory.limit_in_bytes": str(limit_bytes)})
+    return in_groups([pid], ROOT, {"memory.max": str(limit_bytes)})
+
+
+@contextlib.contextmanager
+def in_groups(pids: Iterable[int], top: str, limits: dict[str, str]) -> Iterator[None]:
     with contextlib.ExitStack() as stack:
         for pid in pids:
             group = f"{top}/madkv-{pid}"
@@ -28,7 +40,7 @@ def limited(pids: Iterable[int], share: float) -> Iterator[None]:
                     write(f"{group}/{name}", text)
             except OSError as error:
                 raise ClusterError(f"cannot limit a server by the cgroup {group}: {error.strerror}; "
-                                   "expected root, and the controller cpu") from None
+                                   f"expected root, and the controller {min(limits).split('.')[0]}") from None
         yield
 
 

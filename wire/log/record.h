@@ -49,6 +49,8 @@
 #define WIRE_RECORD_FORMAT_ORIGIN 10
 /* Likewise for programs of commit 996026f: a note of a feature above bit 24 brings this one. */
 #define WIRE_RECORD_FORMAT_ONLY_VOTER 11
+/* The state may have an expiry index, and records with a hash of their head (actors/storage/base.h). */
+#define WIRE_RECORD_FORMAT_EXPIRIES 11
 /* The highest format that this program reads. */
 #define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_ONLY_VOTER
 

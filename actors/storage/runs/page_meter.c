@@ -38,6 +38,8 @@ size_t page_meter_advance(struct page_meter *self, struct span key)
         bytes += bytes_in_leaf(self);
         self->code = mdb_cursor_get(self->cursor, &self->key, &self->record, MDB_NEXT);
     }
+    if (bytes < self->page_bytes && self->code == 0)
+        read_ahead_note(&self->ahead, self->key.mv_data); /* such close keys need most pages */
     if (bytes < self->page_bytes || has_failed(self))
         return bytes;
     self->has_begun = true;

@@ -8,15 +8,17 @@
 
 #include <lmdb.h>
 
+#include "actors/storage/read_ahead.h"
 #include "wire/base/span.h"
 
 struct page_meter {
     MDB_cursor *cursor;
     size_t page_bytes;
-    bool has_begun; /* the cursor is behind the last key */
-    int code;       /* LMDB's result of the cursor's last move */
-    MDB_val key;    /* the key at the cursor, if `code` is 0 */
-    MDB_val record; /* the record at the cursor, if `code` is 0 */
+    bool has_begun;          /* the cursor is behind the last key */
+    int code;                /* LMDB's result of the cursor's last move */
+    MDB_val key;             /* the key at the cursor, if `code` is 0 */
+    MDB_val record;          /* the record at the cursor, if `code` is 0 */
+    struct read_ahead ahead; /* for the cursor */
 };
 
 /* The table must not change until the meter is closed. Both return 0 or a code of LMDB: the

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "actors/storage/database.h"
+#include "actors/storage/state_record.h"
 #include "smr/machine.h"
 #include "wire/kv/range.h"
 
@@ -105,10 +106,7 @@ static bool is_sound(struct span stored_key, struct span record)
 {
     if (stored_key.size <= RUNS_NUMBER_BYTES)
         return stored_key.size == RUNS_NUMBER_BYTES;
-    return record.size >= HASH_BYTES &&
-           smr_pair_hash(without_number(stored_key),
-                         span_of(record.data + HASH_BYTES, record.size - HASH_BYTES)) ==
-               wire_get_u64(record.data);
+    return state_record_open(without_number(stored_key), record, &(struct state_record){0});
 }
 
 /* Behind a run comes the next one's list, or an unfinished run. */
@@ -293,6 +291,7 @@ static int open_sources(struct runs_cursor *self, const struct runs *runs, MDB_t
 {
     assert(runs_count(runs) <= RUNS_MAX);
     self->count = 0;
+    self->ahead = (struct read_ahead){0};
     int code = runs->tree == 0 ? 0 : add_source(self, txn, runs->tree, 0, from, after);
     for (uint32_t run = runs->first; code == 0 && run < runs->end; run++)
         code = add_source(self, txn, runs->table, (uint64_t)run + 1, from, after);
@@ -330,6 +329,8 @@ int runs_cursor_next(struct runs_cursor *self)
             *top = self->heap[--self->count];
         } else if (code != 0) {
             return code;
+        } else {
+            read_ahead_note(&self->ahead, top->record.mv_data);
         }
         sift_down(self, 0);
     } while (self->count > 0 && top->rank < rank && span_equal(top->key, passed));

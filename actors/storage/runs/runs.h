@@ -18,6 +18,7 @@
 
 #include <lmdb.h>
 
+#include "actors/storage/read_ahead.h"
 #include "wire/base/limits.h"
 #include "wire/base/span.h"
 
@@ -85,6 +86,7 @@ struct runs_cursor {
     struct runs_source heap[RUNS_MAX + 1]; /* heap[0] is the current pair */
     size_t count;                          /* sources that have not ended */
     bool reverse;                          /* the keys descend */
+    struct read_ahead ahead;               /* for all sources */
 };
 
 /* Moves to the first key from `from` on, or behind it if `after`. Both functions return 0,

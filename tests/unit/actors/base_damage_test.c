@@ -73,11 +73,10 @@ static void read_damaged(void *context)
     const struct smr_base *base = base_interface(lmdb);
     struct wire_writer out = {0};
     struct buf *got = NULL;
-    uint64_t hash;
     if (*how == READ_GET)
         got = base->ops->get(base->self, span_text("key"));
     else if (*how == READ_WEIGHT)
-        base->ops->weigh(base->self, span_text("key"), &hash);
+        base->ops->weigh(base->self, span_text("key"));
     else if (*how == READ_IMAGE)
         got = base->ops->image(base->self);
     else if (*how == READ_VIEW || *how == READ_VIEW_IMAGE)

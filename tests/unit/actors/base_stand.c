@@ -39,13 +39,12 @@ void base_put_text(const struct smr_base *base, const char *key, const char *val
 void base_assert_value(const struct smr_base *base, const char *key, const char *expected)
 {
     struct buf *value = base->ops->get(base->self, span_text(key));
-    uint64_t hash = 0;
-    size_t bytes = base->ops->weigh(base->self, span_text(key), &hash);
+    const struct smr_weight weight = base->ops->weigh(base->self, span_text(key));
     ck_assert_int_eq(value != NULL, expected != NULL);
-    ck_assert_uint_eq(bytes, expected == NULL ? 0 : strlen(expected));
+    ck_assert_uint_eq(weight.bytes, expected == NULL ? 0 : strlen(expected));
     if (expected != NULL) {
         ck_assert(span_equal(buf_span(value), span_text(expected)));
-        ck_assert_uint_eq(hash, smr_pair_hash(span_text(key), span_text(expected)));
+        ck_assert_uint_eq(weight.hash, smr_pair_hash(span_text(key), span_text(expected)));
     }
     buf_unref(&value);
 }

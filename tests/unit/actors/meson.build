@@ -24,6 +24,7 @@ actors_test_exe = executable(
   'places_test.c',
   'renew_test.c',
   'replica_test.c',
+  'expiry_index_test.c',
   'runs_test.c',
   'runtime_test.c',
   'selector_test.c',

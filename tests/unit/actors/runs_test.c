@@ -398,7 +398,7 @@ static void damage(enum table table, struct span from, bool deletes)
     ck_assert_int_eq(mdb_cursor_get(cursor, &key, &record, MDB_SET_RANGE), 0);
     uint8_t *bytes = wire_alloc(record.mv_size);
     memcpy(bytes, record.mv_data, record.mv_size);
-    bytes[BASE_HASH_BYTES] ^= 1;
+    bytes[sizeof(uint64_t)] ^= 1;
     record.mv_data = bytes;
     ck_assert_int_eq(deletes ? mdb_cursor_del(cursor, 0)
                              : mdb_cursor_put(cursor, &key, &record, MDB_CURRENT),

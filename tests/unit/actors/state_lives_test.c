@@ -26,6 +26,7 @@ static struct record {
     uint64_t written_bytes; /* bytes that all transactions wrote */
     uint32_t in_run;        /* a version that a run held at the end of the last life; 0: none */
     uint32_t runs_written;
+    unsigned whole_indexes; /* how often the expiry index was compared */
 } * record;
 
 static unsigned below(unsigned end)
@@ -98,6 +99,7 @@ static void act(void)
     } else if (kind == 11 && below(4) == 0) {
         state.base->ops->compaction->set_live(state.lmdb, 0); /* so a compaction is due */
     }
+    record->whole_indexes += state_assert_expiries();
     record->written_bytes += state.written_bytes;
     state.written_bytes = 0;
     ck_assert_uint_lt(runs_count(&state.lmdb->runs), RUNS_MAX);
@@ -196,11 +198,13 @@ static void live_often(void *context)
     state.step_bytes = (uint64_t)128 << 10 << seed % 3;
     state_fill(seed, sizes[seed % 4]);
     base_close(&state.lmdb);
+    state.format = WIRE_RECORD_FORMAT_EXPIRIES;
     record->saved = state.model;
     state.written_bytes = 0;
     for (int i = 0; i < LIVES; i++)
         live_once();
     ck_assert_int_eq(capture_run(live, NULL).status, 0);
+    ck_assert_uint_gt(record->whole_indexes, 0);
     ck_assert(record->runs_written > 0 || state.value_bytes < 100);
     ck_assert_uint_le(record->written_bytes, 3 * record->changed_bytes);
 }

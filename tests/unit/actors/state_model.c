@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "actors/os/disk.h"
+#include "smr/machine.h"
 #include "tests/unit/support/sample.h"
 
 enum { STEPS_MAX = 2000, CHANGE_BYTES_MIN = 1536 };
@@ -67,6 +68,19 @@ uint32_t state_draw_version(void)
     return 1 + (uint32_t)wire_random_below(&state.dice, INT_MAX);
 }
 
+/* A quarter of the values have no expiry, and many share one. */
+static uint64_t expiry_in(struct span value)
+{
+    uint64_t hash = value.size == 0 ? 0 : wire_hash(span_of(value.data, SMR_HEAD_BYTES));
+    return hash % 4 == 0 ? 0 : hash % 1000;
+}
+
+static uint64_t expiry_of(uint32_t version)
+{
+    char room[MODEL_LARGE_BYTES];
+    return expiry_in(state_value(version, room));
+}
+
 static uint64_t count_pairs(const struct model *of)
 {
     uint64_t count = 0;
@@ -118,8 +132,26 @@ void state_put_differences(const struct model *from, const struct model *to)
     }
 }
 
+static struct smr_expiry_changes list_expiry_changes(const struct model *next)
+{
+    static char keys[MODEL_KEYS][WIRE_KEY_BYTES_MAX];
+    static struct smr_expiry entries[2 * MODEL_KEYS];
+    struct smr_expiry_changes changes = {entries, 0, count_pairs(&state.model) == 0, expiry_in};
+    for (unsigned i = 0; i < MODEL_KEYS; i++) {
+        if (state.model.versions[i] == next->versions[i])
+            continue;
+        const uint64_t times[] = {expiry_of(state.model.versions[i]), expiry_of(next->versions[i])};
+        for (int k = 0; k < 2; k++)
+            if (times[k] != 0 && times[0] != times[1])
+                entries[changes.count++] = (struct smr_expiry){times[k], state_key(i, keys[i])};
+    }
+    return changes;
+}
+
 enum wire_error state_save(const struct model *next, const char *image)
 {
+    const struct smr_expiry_changes changes = list_expiry_changes(next);
+    state.base->ops->announce_expiries(state.lmdb, &changes);
     state.base->ops->announce(state.lmdb, count_pairs(next));
     state.base->ops->begin(state.lmdb);
     state_put_differences(&state.model, next);
@@ -287,6 +319,43 @@ void state_assert_view(void *view, const struct model *then)
     state.base->ops->view_close(view);
 }
 
+/* A scan of the expiry index, which stops now and then. */
+struct expiry_walk {
+    struct smr_expiry last;
+    char key[WIRE_KEY_BYTES_MAX]; /* of `last` */
+    unsigned holding;             /* entries so far */
+    unsigned left;                /* until it stops */
+};
+
+static bool visit_expiry(void *context, struct smr_expiry entry, bool holds)
+{
+    struct expiry_walk *walk = context;
+    unsigned number = 0;
+    for (size_t i = 1; i < strlen("k00000"); i++)
+        number = 10 * number + entry.key.data[i] - '0';
+    bool ascends = smr_expiry_compare(walk->last, entry) < 0;
+    walk->last = (struct smr_expiry){entry.time_ms, state_key(number, walk->key)};
+    if (!ascends || !span_equal(entry.key, walk->last.key) ||
+        holds != (entry.time_ms == expiry_of(state.model.versions[number])))
+        ck_abort_msg("the expiry index is wrong about key %u", number);
+    walk->holding += holds;
+    return --walk->left > 0;
+}
+
+bool state_assert_expiries(void)
+{
+    struct expiry_walk walk = {0};
+    while (walk.left == 0) {
+        walk.left = 200;
+        if (!state.base->ops->scan_expiries(state.lmdb, walk.last, visit_expiry, &walk))
+            return false;
+    }
+    for (unsigned i = 0; i < MODEL_KEYS; i++)
+        walk.holding -= expiry_of(state.model.versions[i]) != 0;
+    ck_assert_uint_eq(walk.holding, 0);
+    return true;
+}
+
 void state_assert(void)
 {
     char key[WIRE_KEY_BYTES_MAX];
@@ -295,12 +364,19 @@ void state_assert(void)
         struct buf *found = state.base->ops->get(state.base->self, state_key(i, key));
         if (!span_equal(buf_span(found), state_value(state.model.versions[i], value)))
             ck_abort_msg("key %u has a wrong value", i);
+        const struct smr_weight weight =
+            state.base->ops->weigh(state.base->self, state_key(i, key));
+        if (weight.bytes != buf_span(found).size ||
+            expiry_in(smr_weight_head(&weight)) != expiry_in(buf_span(found)) ||
+            (found != NULL && weight.hash != smr_pair_hash(state_key(i, key), buf_span(found))))
+            ck_abort_msg("key %u has a wrong weight", i);
         buf_unref(&found);
     }
     for (unsigned i = 0; i < MODEL_KEYS; i += 5 * MODEL_LONG_EVERY) {
         state_assert_scan(i, i % 2 == 0, 3);
         state_assert_scan(i + 1, i % 2 == 0, 3);
     }
+    state_assert_expiries();
     assert_reverse_scan(MODEL_KEYS - 1, false, 30);
     state_assert_view(state.base->ops->view_open(state.base->self), &state.model);
 }

@@ -64,6 +64,8 @@ void state_flip(struct span bytes, size_t at, uint8_t bits);
 /* These compare the base with a model. The first closes the view. */
 void state_assert_view(void *view, const struct model *then);
 void state_assert_scan(unsigned from, bool after, unsigned count);
+/* Returns false if the base has no whole expiry index. */
+bool state_assert_expiries(void);
 void state_assert(void);
 void state_assert_after_restart(void);
 

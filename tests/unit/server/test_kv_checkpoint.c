@@ -216,10 +216,10 @@ static struct buf *counting_get(void *self, struct span key)
     return base.ops->get(self, key);
 }
 
-static size_t counting_weigh(void *self, struct span key, uint64_t *hash)
+static struct smr_weight counting_weigh(void *self, struct span key)
 {
     searches++;
-    return base.ops->weigh(self, key, hash);
+    return base.ops->weigh(self, key);
 }
 
 TEST(test_kv_checkpoint_is_searched_once_for_a_compare_and_set)

@@ -1,6 +1,7 @@
 /* The store on its levels against a naive twin: an array of what each key holds. The base is in
  * memory and refuses a commit now and then, as a full disk does. */
 #include "server/store/kv_store.h"
+#include "server/store/kv_value.h"
 
 #include <stdio.h>
 #include "smr/memory/memory_base.h"
@@ -9,7 +10,7 @@
 
 enum {
     KEYS = 48,
-    TEXT_BYTES = 32,
+    TEXT_BYTES = 40,
     STEPS = 6000,
     RUNS = 12, /* seeds */
 };
@@ -48,10 +49,15 @@ static struct span key_of(int at, char text[TEXT_BYTES])
     return span_text(text);
 }
 
+/* A third of the values have no expiry. */
 static struct span value_of(unsigned number, char text[TEXT_BYTES])
 {
+    struct wire_writer room = {0};
     snprintf(text, TEXT_BYTES, "%u%.*s", number, (int)(number % 9), "xxxxxxxxx");
-    return number == 0 ? span_of(NULL, 0) : span_text(text);
+    struct span stored = kv_value_store(&(struct kv_head){.expiry = number % 3}, span_text(text), &room);
+    memmove(text, stored.data, stored.size);
+    wire_writer_free(&room);
+    return span_of(text, number == 0 ? 0 : stored.size);
 }
 
 /* --- a base that is full now and then ----------------------------------------------------------
@@ -63,10 +69,10 @@ static struct buf *fickle_get(void *self, struct span key)
     return world.memory.ops->get(world.memory.self, key);
 }
 
-static size_t fickle_weigh(void *self, struct span key, uint64_t *hash)
+static struct smr_weight fickle_weigh(void *self, struct span key)
 {
     (void)self;
-    return world.memory.ops->weigh(world.memory.self, key, hash);
+    return world.memory.ops->weigh(world.memory.self, key);
 }
 
 static void fickle_scan(void *self, struct span from, bool after, smr_base_visit *visit,
@@ -80,6 +86,13 @@ static struct buf *fickle_image(void *self)
 {
     (void)self;
     return world.memory.ops->image(world.memory.self);
+}
+
+static void fickle_announce_expiries(void *self, const struct smr_expiry_changes *changes)
+{
+    (void)self;
+    if (wire_random_below(&world.random, 10) != 0)
+        world.memory.ops->announce_expiries(world.memory.self, changes);
 }
 
 static void fickle_begin(void *self)
@@ -108,6 +121,7 @@ static const struct smr_base_ops fickle_ops = {
     .weigh = fickle_weigh,
     .scan = fickle_scan,
     .image = fickle_image,
+    .announce_expiries = fickle_announce_expiries,
     .begin = fickle_begin,
     .put = fickle_put,
     .commit = fickle_commit,
@@ -132,6 +146,20 @@ static void end_world(void)
 
 /* --- steps -------------------------------------------------------------------------------------
  */
+
+static bool count_entry(void *count, struct smr_expiry entry, bool holds)
+{
+    const struct smr_weight weight = fickle_weigh(NULL, entry.key);
+    require(holds && entry.time_ms == kv_value_expiry(smr_weight_head(&weight)));
+    return ++*(uint64_t *)count;
+}
+
+static void compare_expiry_index(void)
+{
+    uint64_t count = 0;
+    if (world.memory.ops->scan_expiries(world.memory.self, (struct smr_expiry){0}, count_entry, &count))
+        require(count == world.store.frozen_expiring);
+}
 
 static void change_one(void)
 {
@@ -218,6 +246,7 @@ static void save(void)
     world.saved_part = buf_copy(wire_writer_span(&world.part));
     world.saved = world.frozen;
     world.is_saved = true;
+    compare_expiry_index();
 }
 
 /* What did not fit is as it was before the freeze, if less has to be saved then. */

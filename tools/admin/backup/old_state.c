@@ -5,12 +5,12 @@
 
 #include "actors/storage/database.h"
 #include "actors/storage/runs/runs.h"
+#include "actors/storage/state_record.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
-#include "wire/base/hash.h"
 #include "wire/cli/say.h"
 
-enum { HASH_BYTES = 8, PATH_BYTES = 4200 };
+enum { PATH_BYTES = 4200 };
 
 /* A changed pair. An empty value means that the key was removed. */
 struct change {
@@ -29,20 +29,22 @@ struct old_state {
     size_t capacity;        /* room at changes */
 };
 
-/* Returns the record of a key, a hash followed by the value; empty if the key is absent. */
-static struct span find(const struct old_state *self, const struct runs *where, struct span key)
+static struct span value_of(struct span key, MDB_val record)
 {
-    MDB_val value;
-    if (self->env == NULL || runs_get(where, self->txn, RUNS_ANY, key, &value) != 0 ||
-        value.mv_size < HASH_BYTES)
-        return span_of(NULL, 0);
-    return database_span(value);
+    struct state_record opened;
+    if (!state_record_open(key, database_span(record), &opened))
+        wire_say_die(WIRE_EXIT_STORAGE,
+                     "a record of state/data.mdb was damaged after its directory was checked");
+    return opened.value;
 }
 
-static struct span value_of(struct span record)
+/* Returns the value of a key; empty if the key is absent. */
+static struct span find(const struct old_state *self, const struct runs *where, struct span key)
 {
-    return record.size < HASH_BYTES ? span_of(NULL, 0)
-                                    : span_of(record.data + HASH_BYTES, record.size - HASH_BYTES);
+    MDB_val record;
+    if (self->env == NULL || runs_get(where, self->txn, RUNS_ANY, key, &record) != 0)
+        return span_of(NULL, 0);
+    return value_of(key, record);
 }
 
 /* --- as a base -------------------------------------------------------------------------------- */
@@ -50,16 +52,15 @@ static struct span value_of(struct span record)
 static struct buf *state_get(void *state, struct span key)
 {
     const struct old_state *self = state;
-    struct span record = find(self, &self->pairs, key);
-    return record.size == 0 ? NULL : buf_copy(value_of(record));
+    struct span value = find(self, &self->pairs, key);
+    return value.size == 0 ? NULL : buf_copy(value);
 }
 
-static size_t state_weigh(void *state, struct span key, uint64_t *hash)
+static struct smr_weight state_weigh(void *state, struct span key)
 {
     const struct old_state *self = state;
-    struct span record = find(self, &self->pairs, key);
-    *hash = record.size == 0 ? 0 : wire_get_u64(record.data);
-    return value_of(record).size;
+    struct span value = find(self, &self->pairs, key);
+    return smr_weight_of(value, smr_pair_hash(key, value));
 }
 
 static void state_scan(void *state, struct span from, bool after, smr_base_visit *visit,
@@ -71,7 +72,7 @@ static void state_scan(void *state, struct span from, bool after, smr_base_visit
         return;
     int code = runs_cursor_open(&cursor, &self->pairs, self->txn, from, after);
     while (code == 0 &&
-           visit(context, cursor.heap[0].key, value_of(database_span(cursor.heap[0].record))))
+           visit(context, cursor.heap[0].key, value_of(cursor.heap[0].key, cursor.heap[0].record)))
         code = runs_cursor_next(&cursor);
     runs_cursor_close(&cursor);
 }
@@ -79,8 +80,8 @@ static void state_scan(void *state, struct span from, bool after, smr_base_visit
 static struct buf *state_image(void *state)
 {
     const struct old_state *self = state;
-    struct span record = find(self, &self->meta, span_text("image"));
-    return record.size == 0 ? NULL : buf_copy(value_of(record));
+    struct span image = find(self, &self->meta, span_text("image"));
+    return image.size == 0 ? NULL : buf_copy(image);
 }
 
 static void state_begin(void *state)
@@ -130,7 +131,7 @@ static int open_tables(struct old_state *self)
         code = mdb_dbi_open(self->txn, "meta", 0, &self->meta.tree);
     if (code != 0)
         return code;
-    struct span current = value_of(find(self, &self->meta, span_text("current")));
+    struct span current = find(self, &self->meta, span_text("current"));
     MDB_dbi tree;
     code = mdb_dbi_open(self->txn, span_equal(current, span_text("kv2")) ? "kv2" : "kv", 0, &tree);
     return code == 0 ? runs_open(&self->pairs, self->txn, tree, self->meta.tree) : code;

@@ -1,0 +1,61 @@
+#include "actors/storage/read_ahead.h"
+
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "actors/os/clock.h"
+
+#define DISK_TIME_MIN (WIRE_MS / 100) /* a quicker step has not waited for a disk */
+
+enum {
+    PAGE_BYTES_MIN = 4096,
+    VALUE_BYTES_MIN = 16 * 1024, /* for a smaller value, the advice costs more than it saves */
+    ADVICE_BYTES = 128 * 1024,   /* the kernel may ignore what one call asks for beyond this */
+    WINDOW_BYTES_MIN = 8 * 1024,
+    WINDOW_BYTES_MAX = 512 * 1024,
+};
+
+static void advise(const uint8_t *from, size_t bytes)
+{
+    size_t before = (uintptr_t)from % (size_t)sysconf(_SC_PAGESIZE);
+    for (size_t done = 0; done < before + bytes; done += ADVICE_BYTES) {
+        size_t left = before + bytes - done;
+        if (madvise((void *)(from - before + done), left < ADVICE_BYTES ? left : ADVICE_BYTES,
+                    MADV_WILLNEED) != 0)
+            return;
+    }
+}
+
+void read_ahead_value(struct span bytes)
+{
+    if (bytes.size >= VALUE_BYTES_MIN)
+        advise(bytes.data, bytes.size);
+}
+
+/* The clock spares a scan over cached pages the system call. */
+static bool has_waited(struct read_ahead *self)
+{
+    struct rusage usage;
+    wire_time before = self->noted_at;
+    self->noted_at = clock_now();
+    if (before == 0 || self->noted_at - before < DISK_TIME_MIN ||
+        getrusage(RUSAGE_THREAD, &usage) != 0)
+        return false;
+    bool has_more = self->faults != 0 && usage.ru_majflt > self->faults;
+    self->faults = usage.ru_majflt;
+    return has_more;
+}
+
+void read_ahead_note(struct read_ahead *self, const void *address)
+{
+    uintptr_t page = (uintptr_t)address / PAGE_BYTES_MIN;
+    if (page == self->page)
+        return;
+    self->page = page;
+    if (!has_waited(self))
+        return;
+    if (self->window_bytes < WINDOW_BYTES_MAX)
+        self->window_bytes = self->window_bytes == 0 ? WINDOW_BYTES_MIN : 4 * self->window_bytes;
+    advise((const uint8_t *)address - (uintptr_t)address % self->window_bytes, self->window_bytes);
+}

@@ -1,0 +1,27 @@
+/* Tells the kernel which pages of the state's memory map will be read next.
+ *
+ * By default the kernel reads up to megabytes around each page that it lacks. For a get that is
+ * waste, and it evicts useful pages. So the state is opened with MDB_NORDAHEAD, and only large values
+ * and long scans read ahead. All of this is advice, which changes no result. Thread: any. */
+#ifndef MADKV_ACTORS_READ_AHEAD_H
+#define MADKV_ACTORS_READ_AHEAD_H
+
+#include "wire/base/span.h"
+#include "wire/base/types.h"
+
+/* Call it before reading all of these bytes. */
+void read_ahead_value(struct span bytes);
+
+/* One scan, in one thread. Zero-initialised: it has not begun. */
+struct read_ahead {
+    uintptr_t page;      /* of the last record */
+    wire_time noted_at;  /* when the scan reached that page */
+    long faults;         /* how often the thread had waited for a page, at the last count */
+    size_t window_bytes; /* that were read ahead last */
+};
+
+/* The scan has read a record at that address. If it had to wait for the disk, the pages around the
+ * record are read ahead, and more of them each time. */
+void read_ahead_note(struct read_ahead *self, const void *address);
+
+#endif

@@ -1,0 +1,28 @@
+"""Mistakes in the expiry index, and in writes that do not read the old value."""
+
+WRITE = "actors/storage/expiry/expiry_write.c"
+RUNS = "actors/storage/expiry/expiry_runs.c"
+STORE = "server/store/kv_store.c"
+SWEEP = "server/machine/kv_sweep.c"
+CHECK = "server/machine/kv_check.c"
+
+GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
+    ("older programs get an expiry index", WRITE, "WIRE_RECORD_FORMAT_EXPIRIES", "0", "unit-expiries"),
+    ("older programs get hashes of heads", "actors/storage/base.c", "WIRE_RECORD_FORMAT_EXPIRIES", "0",
+     "unit-expiries"),
+    ("key is indexed twice during a build", WRITE, "if (list->is_whole ||", "if (true ||", "unit-expiries"),
+    ("merge keeps outdated entries", WRITE, "code == 0 && is_odd", "code == 0", "unit-expiries"),
+    ("index outlives its state", WRITE, "delete_block(self, 0, 0);", "delete_block(self, 0, 1);", "unit-expiries"),
+    ("missing block ends its run", RUNS, "code == MDB_NOTFOUND ? MDB_CORRUPTED : code", "code", "unit-expiries"),
+    ("hash of a head omits the size", "actors/storage/state_record.c", "key, bytes.size", "key, 0", "unit-expiries"),
+    ("second change forgets the saved expiry", STORE, "found->active->old_expiry", "found->expiry", "unit-kv"),
+    ("failed checkpoint forgets the saved expiry", STORE, "active->old_expiry = change->old_expiry;",
+     "active->old_expiry = 0;", "unit-kv"),
+    ("refill takes outdated entries", SWEEP, " && !kv_store_is_unsaved(walk->store, entry.key)", "", "unit-kv"),
+    ("refill omits unsaved keys", SWEEP, "add_unsaved(store, &store->active);", "", "unit-kv"),
+    ("sweeps outrun checkpoints", SWEEP, "waits = store->is_frozen", "waits = false", "unit-kv"),
+    ("effect takes a guard's head for the value", CHECK, "(reads && before->lacks_value)", "false", "unit-kv"),
+    ("renewal drops the value", CHECK, "look(store, effect->key, true, before);", "", "unit-kv"),
+    ("leader waits for a caller after END", "smr/proposer/rounds.c", "command.kind == WIRE_CALL_PLAIN", "0",
+     "unit-smr"),
+]]
