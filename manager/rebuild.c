@@ -163,7 +163,10 @@ static void check_knowledge(struct work *self, const struct rebuild_server *serv
     struct wire_slots slots;
     wire_table_slots(&shape->table, server->sender.group, &slots);
     if (rebuilds == UINT64_MAX)
-        refuse(self, REBUILD_NOT_NOW, "%s is starting, or must be upgraded first", name);
+        refuse(self, REBUILD_NOT_NOW,
+               "%s is starting, or must be upgraded first; if neither, it has never stored the "
+               "topology: stop it, and name it in --lost",
+               name);
     if (number_of(server, "topology.managers_reachable") != 0)
         refuse(self, REBUILD_NOT_NOW, "%s still hears from a majority of the managers", name);
     if (number_of(server, "topology.orders") > shape->orders ||

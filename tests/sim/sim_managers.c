@@ -176,7 +176,8 @@ static bool has_lost_orders(struct sim *sim, const struct wire_shape *rebuilt)
     return has_lost;
 }
 
-/* A server whose disk is lost cannot join without managers. One that has just moved is lost, too. */
+/* A server whose disk is lost cannot join without managers. One that has just moved is lost, too,
+ * and so is one without a topology, as the refusal of a rebuild advises. */
 static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *map, uint32_t index,
                                         struct client_status *status)
 {
@@ -187,7 +188,8 @@ static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *
     *status = sim_health_status(sim, asked);
     if (asked != NULL && sim->admin.changes_access) /* as actors/net/key_list.c does */
         wire_figure_number(&status->figures, "keys.version", asked->dir.access_version);
-    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0 || has_moved,
+    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0 || has_moved ||
+                                              seat->dir.topology.size == 0,
                                    .sender = status->sender,
                                    .figures = wire_writer_span(&status->figures)};
 }
