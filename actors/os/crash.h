@@ -29,7 +29,7 @@
     X(CHECKPOINT_PART, "checkpoint.part", "a part of a large state's checkpoint is on the disk")   \
     X(CHECKPOINT_BEFORE, "checkpoint.before", "a checkpoint is about to become durable")           \
     X(CHECKPOINT_AFTER, "checkpoint.after", "the checkpoint is durable; no other thread knows yet") \
-    X(MERGE_STEP, "merge.step", "a merge has moved some keys from the runs into the tree")         \
+    X(MERGE_STEP, "merge.step", "a merge has moved some keys of runs or the expiry index")         \
     X(STAGE_BEFORE, "stage.before", "a part of a snapshot is about to become durable")             \
     X(STAGE_AFTER, "stage.after", "the part is durable")                                           \
     X(INSTALL_BEFORE, "install.before", "a whole snapshot is about to become the state")           \

@@ -145,6 +145,7 @@ static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_
     int code = (start.reverse ? runs_cursor_open_reverse : runs_cursor_open)(
         &cursor, start.runs, txn, start.from, start.after);
     const struct runs_source *at = &cursor.heap[0];
+    cursor.ahead.is_long = start.looks_up; /* a view is read to its end */
     while (code == 0 && (is_skipped(self, &start, at, context) ||
                          visit(context, at->key, open_visited(self, txn, &start, at))))
         code = runs_cursor_next(&cursor);

@@ -210,13 +210,28 @@ enum wire_error base_commit(void *base, struct span image)
 /* --- snapshots: the checkpointer's thread --------------------------------------------------------
  */
 
+/* If a table has large values, LMDB reads its pages one by one to drop it. A scan fetches them sooner. */
+static int drop_table(const struct base *self, MDB_dbi table)
+{
+    struct runs_cursor cursor;
+    MDB_stat stat;
+    if (mdb_stat(self->writer, table, &stat) == 0 && stat.ms_overflow_pages > 0) {
+        int code = runs_cursor_open(&cursor, &(struct runs){.tree = table}, self->writer,
+                                    span_of(NULL, 0), false);
+        for (; code == 0; code = runs_cursor_next(&cursor))
+            (void)*(const volatile uint8_t *)cursor.heap[0].record.mv_data;
+        runs_cursor_close(&cursor);
+    }
+    return mdb_drop(self->writer, table, 0);
+}
+
 void base_stage(void *base, bool afresh)
 {
     struct base *self = base;
     compaction_abandon(&self->compaction);
     base_begin_writing(self, true);
     if (self->code == 0 && afresh)
-        self->code = mdb_drop(self->writer, self->tables[self->target], 0);
+        self->code = drop_table(self, self->tables[self->target]);
 }
 
 enum wire_error base_stage_commit(void *base, struct span mark)
@@ -265,7 +280,7 @@ enum wire_error base_install(void *base, struct span image)
     if (self->code == 0)
         self->code = base_delete_record(self, self->tables[META], span_text(RUNS_NAME));
     if (self->code == 0 && self->tables[RUNS] != 0)
-        self->code = mdb_drop(self->writer, self->tables[RUNS], 0);
+        self->code = drop_table(self, self->tables[RUNS]);
     crash_at(CRASH_INSTALL_BEFORE);
     enum wire_error error = end_writing(self);
     crash_at(CRASH_INSTALL_AFTER);

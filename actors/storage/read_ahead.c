@@ -12,8 +12,9 @@ enum {
     PAGE_BYTES_MIN = 4096,
     VALUE_BYTES_MIN = 16 * 1024, /* for a smaller value, the advice costs more than it saves */
     ADVICE_BYTES = 128 * 1024,   /* the kernel may ignore what one call asks for beyond this */
-    WINDOW_BYTES_MIN = 8 * 1024,
-    WINDOW_BYTES_MAX = 512 * 1024,
+    SHORT_WINDOW_BYTES = 16 * 1024,
+    LONG_WINDOW_BYTES = 512 * 1024,
+    LONG_SCAN_PAGES = 128,
 };
 
 static void advise(const uint8_t *from, size_t bytes)
@@ -53,9 +54,8 @@ void read_ahead_note(struct read_ahead *self, const void *address)
     if (page == self->page)
         return;
     self->page = page;
-    if (!has_waited(self))
-        return;
-    if (self->window_bytes < WINDOW_BYTES_MAX)
-        self->window_bytes = self->window_bytes == 0 ? WINDOW_BYTES_MIN : 4 * self->window_bytes;
-    advise((const uint8_t *)address - (uintptr_t)address % self->window_bytes, self->window_bytes);
+    self->is_long |= ++self->pages > LONG_SCAN_PAGES;
+    size_t window = self->is_long ? LONG_WINDOW_BYTES : SHORT_WINDOW_BYTES;
+    if (has_waited(self))
+        advise((const uint8_t *)address - (uintptr_t)address % window, window);
 }

@@ -14,14 +14,15 @@ void read_ahead_value(struct span bytes);
 
 /* One scan, in one thread. Zero-initialised: it has not begun. */
 struct read_ahead {
-    uintptr_t page;      /* of the last record */
-    wire_time noted_at;  /* when the scan reached that page */
-    long faults;         /* how often the thread had waited for a page, at the last count */
-    size_t window_bytes; /* that were read ahead last */
+    uintptr_t page;     /* of the last record */
+    wire_time noted_at; /* when the scan reached that page */
+    long faults;        /* how often the thread had waited for a page, at the last count */
+    size_t pages;       /* that it has passed */
+    bool is_long;       /* they are many, or the caller knows that they will be */
 };
 
 /* The scan has read a record at that address. If it had to wait for the disk, the pages around the
- * record are read ahead, and more of them each time. */
+ * record are read ahead, and a long scan takes more of them. */
 void read_ahead_note(struct read_ahead *self, const void *address);
 
 #endif

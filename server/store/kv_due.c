@@ -66,7 +66,7 @@ static struct kv_due_entry *take(struct kv_due *self, struct span key, uint64_t 
 
 void kv_due_move(struct kv_due *self, struct span key, uint64_t from, uint64_t to)
 {
-    struct kv_due_entry *entry = from == 0 ? NULL : take(self, key, from);
+    struct kv_due_entry *entry = from == 0 || from == to ? NULL : take(self, key, from);
     if (to == 0 || (self->dropped != 0 && to > self->dropped)) {
         free(entry);
         return;

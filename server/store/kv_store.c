@@ -119,7 +119,7 @@ static void replace(struct kv_store *self, const struct kv_found *found, struct 
     uint64_t expiry = kv_value_expiry(value);
     if (self->undo.id != 0 && (was_there || value.size > 0))
         keep_old_value(self, found, key);
-    if (expiry != found->expiry)
+    if (expiry != 0 || found->expiry != 0) /* also if it stays: a refill skips unsaved keys */
         note_expiry(self, key, found->expiry, expiry);
     if (was_there) {
         self->records--;

@@ -20,6 +20,8 @@ GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
      "active->old_expiry = 0;", "unit-kv"),
     ("refill takes outdated entries", SWEEP, " && !kv_store_is_unsaved(walk->store, entry.key)", "", "unit-kv"),
     ("refill omits unsaved keys", SWEEP, "add_unsaved(store, &store->active);", "", "unit-kv"),
+    ("refill omits a key that kept its TTL", STORE, "expiry != 0 || found->expiry != 0", "expiry != found->expiry",
+     "unit-kv"),
     ("sweeps outrun checkpoints", SWEEP, "waits = store->is_frozen", "waits = false", "unit-kv"),
     ("effect takes a guard's head for the value", CHECK, "(reads && before->lacks_value)", "false", "unit-kv"),
     ("renewal drops the value", CHECK, "look(store, effect->key, true, before);", "", "unit-kv"),

@@ -159,6 +159,8 @@ int expiry_cursor_next(struct expiry_cursor *self, struct smr_expiry *entry, boo
             least = source;
     if (least == NULL)
         return MDB_NOTFOUND;
+    if (least->rest.offset == 0)
+        read_ahead_note(&self->ahead, least->block.data);
     *entry = least->entry;
     *is_odd = true;
     int code = pass_entry(self, least);

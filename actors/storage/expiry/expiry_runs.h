@@ -16,6 +16,7 @@
 
 #include <lmdb.h>
 
+#include "actors/storage/read_ahead.h"
 #include "smr/base.h"
 
 #define EXPIRY_NAME "expiries" /* of the table */
@@ -61,7 +62,8 @@ struct expiry_cursor {
     MDB_txn *txn;  /* it must not write meanwhile */
     MDB_dbi table; /* of the index */
     struct expiry_source sources[EXPIRY_RUNS_MAX];
-    uint32_t count; /* of sources */
+    uint32_t count;          /* of sources */
+    struct read_ahead ahead; /* for all of them */
 };
 
 /* Moves behind `after`, which the runs need not have. */
