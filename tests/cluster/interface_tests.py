@@ -167,6 +167,16 @@ def test_shared_library_exports_each_function_of_a_released_header(place, releas
     require(not (lost := declared - exports(library_directory())), f"the library lacks {sorted(lost)}")
 
 
+def test_package_dates_each_new_symbol_after_the_newest_release(place):
+    """Otherwise apt would install a program beside a library that lacks its functions."""
+    path = "tools/package/debian/libmadkv0.symbols"
+    releases.unpack_source(releases.NEWEST, tree := place.path("tree"), path)
+    old, new = (dict(re.findall(r"^ (\S+) (\S+)$", read(f"{top}/{path}"), re.M)) for top in (tree, local.ROOT))
+    require(old and old.items() <= new.items(), "a released symbol has another version")
+    early = [name for name in new.keys() - old.keys() if new[name] in old.values()]
+    require(not early, f"these have the version of a release that lacks them: {early}")
+
+
 @pytest.mark.parametrize("release", WITH_SHARED_LIBRARY)
 def test_shared_library_keeps_its_soname_and_each_released_symbol(_place, release):
     released = exports(releases.python(releases.programs(release))["LD_LIBRARY_PATH"])
