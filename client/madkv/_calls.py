@@ -13,6 +13,9 @@ from ._results import Action, Checked, End, Error, Invalid, Outcome, Result
 from ._session import Request
 from ._transport import Transport
 
+_TRANSACTION_BYTES_MAX = VALUE_BYTES_MAX + 32 * 1024  # of its keys and values: WIRE_CHECK_BYTES_MAX
+_UNKNOWN_CALL = "does not know this call"  # in the reasons OLDER and REFUSED of client/core/core.h
+
 
 class Calls:
     """Calls with one deadline."""
@@ -75,10 +78,22 @@ class Calls:
             raise Invalid(f"{what} {key!r} is no whole number of 64 bits: nothing was changed", Outcome.FAILED)
         return int(checked.items[0].value or b"")
 
+    async def _check_if_known(self, check: Check) -> Checked | None:
+        """Returns None if servers refuse it because they take only CHECK_MAX keys. Then nothing has changed."""
+        try:
+            return await self.check(check)
+        except Error as error:
+            if error.outcome == Outcome.FAILED and _UNKNOWN_CALL in str(error):
+                return None
+            raise
+
     async def get_many(self, keys: list[bytes], atomic: bool) -> list[bytes | None]:
         if atomic and len(keys) > TRANSACTION_MAX:
             raise Invalid(f"given {len(keys)} keys, expected at most {TRANSACTION_MAX} with atomic=True",
                           Outcome.INVALID)
+        if not atomic and CHECK_MAX < len(keys) <= TRANSACTION_MAX:
+            if whole := await self._check_if_known(functools.reduce(Check.get, keys, Check())):
+                return [item.value for item in whole.items]
         values: list[bytes | None] = []
         batch = len(keys) if atomic else CHECK_MAX
         while len(values) < len(keys):
@@ -93,6 +108,13 @@ class Calls:
 
     async def put_many(self, pairs: dict[bytes, bytes], ttl: Ttl) -> None:
         ttl_ms(ttl)  # a wrong one is refused without pairs, too
+        if 0 < len(pairs) <= TRANSACTION_MAX and sum(map(len, (*pairs, *pairs.values()))) <= _TRANSACTION_BYTES_MAX:
+            whole = Check()
+            for key, value in pairs.items():
+                whole.put(key, value, ttl)
+            if (checked := await self._check_if_known(whole)) is not None:
+                require_done(checked)
+                return
         stored = 0
         try:
             for check in _batches(pairs, ttl):

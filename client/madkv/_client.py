@@ -125,15 +125,15 @@ class Client:  # pylint: disable=too-many-public-methods
                  timeout: Seconds | None = None) -> list[bytes | None]:
         """Their values, in order; None where there is none.
 
-        Up to 64 keys with up to 1 MiB of values are read at one moment, more in batches. With `atomic`, up to 1,024
-        keys with about 2 MiB are read at one moment, and more raise an Error.
+        Up to 1,024 keys with about 2 MiB of values are read at one moment. More are read in batches, or raise an Error
+        with `atomic`.
         """
         return finish(self._calls(timeout).get_many(to_keys(keys), atomic))
 
     def put_many(self, pairs: Pairs, ttl: Ttl = None, *, timeout: Seconds | None = None) -> None:
         """Sets the keys of a dictionary, or of a list of (key, value).
 
-        Up to 64 pairs with up to 1 MiB of values are written at one moment, more in batches. If a later batch fails,
+        Up to 1,024 pairs with 1 MiB in all are written at one moment, more in batches. If a later batch fails,
         the Error says how many pairs are stored.
         """
         finish(self._calls(timeout).put_many(to_pairs(pairs), ttl))

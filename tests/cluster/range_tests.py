@@ -200,12 +200,25 @@ def test_range_within_a_tag_needs_one_partition(place):
             """, cluster.manager_addrs)
 
 
+def test_many_keys_are_read_and_written_in_one_call_if_the_servers_take_it(_place):
+    """Servers that stay compatible with 0.3.0 refuse the large write, and then get batches."""
+    for release in ("0.4.0", "0.3.0"):
+        holds_alone("""
+            kv, sizes, check = madkv.Client(server_addrs=sys.argv[1]), [], madkv._calls.Calls.check
+            madkv._calls.Calls.check = lambda self, what: sizes.append(len(what.effects)) or check(self, what)
+            pairs = {f"k{number}": b"%d" % number for number in range(1024)}
+            kv.put_many(pairs)
+            assert kv.get_many(pairs) == list(pairs.values())
+            assert sizes == [1024] * 2 if sys.argv[3] == "0.4.0" else sizes[:17] == [1024] + [64] * 16, sizes
+            """, release, args=["--compatible_with", release])
+
+
 def test_released_server_refuses_ranges_until_it_is_upgraded(place):
     program = """
         kv = madkv.Client(sys.argv[1], notice=None)
         keys = [f"k{number}" for number in range(200)]
         kv.put_many(dict.fromkeys(keys, "v"))
-        assert kv.count() == 200
+        assert kv.count() == 200 and kv.get_many(keys) == [b"v"] * 200
         for call in (lambda: list(kv.pairs(reverse=True)), lambda: kv.get_many(keys, atomic=True),
                      *(lambda key=key: kv.transact(lambda tx: tx.count(key)) for key in ("apple", "pear"))):
             with raises(madkv.Error, "version") if sys.argv[2] == "s0.0" else contextlib.nullcontext():

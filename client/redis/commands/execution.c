@@ -59,7 +59,7 @@ static bool is_once(const struct execution *self)
 static bool is_atomic(const struct execution *self)
 {
     return is_once(self) ||
-           (self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX && !self->is_split && !is_watch(self));
+           (self->pair_count <= WIRE_CHECK_KEYS_MAX && !self->is_split && !is_watch(self));
 }
 
 static void begin_round(struct execution *self, enum execution_round round)
@@ -409,6 +409,18 @@ static bool may_try_apart(struct execution *self, const struct execution_place *
     return true;
 }
 
+/* Returns true if the values of many keys were too large for one call, so that the command goes on
+ * part by part. A check of so many versions might never hold while other clients write. */
+static bool splits_for_size(struct execution *self)
+{
+    if (!self->is_apart || self->has_applied || self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX ||
+        is_once(self) || !is_atomic(self))
+        return false;
+    self->is_apart = false;
+    self->is_split = true;
+    return true;
+}
+
 bool execution_step(struct execution *self, const struct execution_place *place,
                     struct wire_writer *out)
 {
@@ -438,6 +450,8 @@ bool execution_step(struct execution *self, const struct execution_place *place,
         self->reason = CLIENT_REASON_TIMEOUT;
         return end_with_failure(self, out);
     }
+    if (splits_for_size(self))
+        return begin_attempt(self, place, out);
     begin_read(self, place);
     return false;
 }

@@ -167,7 +167,7 @@ struct execution {
     uint32_t partitions;        /* as the parts were made for */
     const char *fault;          /* the error that ends it, with its code; NULL: none */
     bool is_apart;              /* a part per pair: together their values were too large */
-    bool is_split;     /* the servers know no transaction over partitions: a part for each */
+    bool is_split;     /* the servers cannot run it as one transaction: it goes part by part */
     bool is_touched;   /* of EXEC: a watched key was written, though it may be absent again */
     bool is_broken;    /* a call came to something else than was hoped for */
     bool has_applied;  /* a part that changes something succeeded */

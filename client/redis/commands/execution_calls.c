@@ -41,8 +41,8 @@ bool execution_fits_one_call(const struct execution *self)
         bytes +=
             (effects_of(&pair->ask) + pair->ask.has_guard) * pair->key.size + pair->ask.value.size;
     }
-    return self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX && effects <= WIRE_SMALL_CHECK_KEYS_MAX &&
-           bytes <= (size_t)WIRE_CHECK_BYTES_MAX;
+    size_t most = self->is_batch ? WIRE_SMALL_CHECK_KEYS_MAX : WIRE_CHECK_KEYS_MAX;
+    return self->pair_count <= most && effects <= most && bytes <= (size_t)WIRE_CHECK_BYTES_MAX;
 }
 
 static struct part *new_part(struct execution *self, uint32_t first)

@@ -43,6 +43,53 @@ TEST(test_commands_go_partition_by_partition_at_servers_without_transactions)
     expect_start("MSETNX a 1 b 2", "-CROSSSLOT ");
 }
 
+/* Returns the number of calls that the store has answered for a command on so many keys. */
+static size_t calls_for(const char *command, int keys, const char *start)
+{
+    char line[12 * 1024];
+    size_t size = (size_t)snprintf(line, sizeof line, "%s", command), count = 0;
+    for (int i = 0; i < keys; i++)
+        size += (size_t)snprintf(line + size, sizeof line - size, " k%d%s", i,
+                                 strcmp(command, "MSET") == 0 ? " v" : "");
+    expect_start(line, start);
+    for (size_t i = 0; i < calls.size; i++)
+        count += calls.data[i] == ' ';
+    return count;
+}
+
+TEST(test_commands_take_one_call_up_to_the_keys_of_a_transaction)
+{
+    ck_assert_uint_eq(calls_for("MSET", 1024, "+OK"), 1);
+    ck_assert_uint_eq(calls_for("MGET", 1024, "*1024\r\n$1\r\nv"), 1);
+    ck_assert_uint_eq(calls_for("EXISTS", 1024, ":1024"), 1);
+    ck_assert_uint_eq(calls_for("DEL", 1024, ":1024"), 1);
+    ck_assert_uint_gt(calls_for("MSET", 1025, "+OK"), 1);
+    ck_assert_uint_gt(calls_for("MGET", 1025, "*1025\r\n$1\r\nv"), 1);
+    ck_assert_uint_gt(calls_for("DEL", 1025, ":1025"), 1);
+}
+
+TEST(test_commands_on_many_keys_go_part_by_part_at_older_servers)
+{
+    fate = CLIENT_FAILED;
+    fate_reason = CLIENT_REASON_OLDER;
+    fate_until = 1;
+    ck_assert_uint_eq(calls_for("MSET", 70, "+OK"), 2);
+    ck_assert_uint_eq(calls_for("MGET", 70, "*70\r\n$1\r\nv"), 2);
+    ck_assert_uint_eq(calls_for("DEL", 70, ":70"), 2);
+}
+
+TEST(test_read_beyond_the_size_of_a_transaction_goes_part_by_part_and_checks_no_versions)
+{
+    static char value[34000];
+    memset(value, 'v', sizeof value - 1);
+    for (int i = 0; i < 70; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "k%d", i);
+        set_key(key, value);
+    }
+    ck_assert_uint_eq(calls_for("MGET", 70, "*70\r\n$33999\r\n"), 1 + PARTITIONS);
+}
+
 TEST(test_watch_asks_the_history_of_an_absent_key)
 {
     for (int came = 0; came < 2; came++) {
@@ -102,7 +149,7 @@ TEST(test_read_of_many_keys_stops_asking_when_it_has_too_much)
     expect(line,
            "-LIMIT nothing was changed: all clients together have at most 256 MiB of commands, "
            "values and answers; try again\r\n",
-           "look look ");
+           "look look look "); /* the first asks for all keys, and gets no values */
 }
 
 TEST(test_multi_refuses_the_command_with_one_key_too_many_and_all_after_it)

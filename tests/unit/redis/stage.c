@@ -209,7 +209,7 @@ void execute(struct execution *execution)
 void say(const char *line)
 {
     struct resp_reader reader = {0};
-    char text[600];
+    char text[16 * 1024];
     struct span in = span_of(text, (size_t)snprintf(text, sizeof text, "%s\n", line));
     wire_writer_clear(&said);
     wire_writer_clear(&calls);
