@@ -60,6 +60,7 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition)
     handle_part_from_parent(kv);
     disconnect(kv);
     kv->config.core.partition = partition;
+    kv->config.core.needs_all_slots = false;
     kv->net = client_net_new(&kv->config);
 }
 

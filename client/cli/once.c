@@ -15,6 +15,7 @@
 #include "client/cli/show.h"
 #include "client/cli/txn.h"
 #include "client/cli/watch.h"
+#include "client/net/service.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
@@ -178,6 +179,8 @@ static int holders(struct madkv *kv, int count, char **words, const struct once_
 static int scan_all(struct madkv *kv, const struct line_call *call, bool counts, const struct once_flags *flags)
 {
     struct dump_share share = {0};
+    if (flags->options->server_addrs != NULL)
+        client_service_call_partition(kv, 0); /* list its keys, and then say what is missing */
     int status = (counts ? list_count : list_run)(kv, call, flags->form);
     if (status != WIRE_EXIT_OK || flags->options->server_addrs == NULL)
         return status;

@@ -59,6 +59,7 @@ struct client_core_config {
     const char *const *servers;  /* without managers: the replicas of the only partition; copied */
     size_t server_count;         /* 1 .. WIRE_REPLICA_COUNT_MAX, or 0 */
     uint32_t partition;          /* of these servers, as messages name it */
+    bool needs_all_slots;        /* a scan fails if these servers are one partition of several */
     uint64_t seed;               /* of the own random generator (jitter, first replica to ask) */
     wire_time try_timeout;       /* 0: CLIENT_TRY_TIMEOUT */
     wire_time try_timeout_max;   /* late answers raise a group's try_timeout up to this; 0: they do not. Not for a
@@ -140,7 +141,8 @@ enum client_outcome {
     X(KEY, "the service refuses this client's key, or requires one")                               \
     X(OTHER_CLUSTER, "the addresses lead to another cluster")                                      \
     X(NOT_FOUNDED, "the managers have no cluster yet")                                             \
-    X(CLOSED, "the client was closed")
+    X(CLOSED, "the client was closed")                                                             \
+    X(PARTIAL, "these servers are one partition of several; a scan needs the managers' addresses")
 
 enum client_reason {
 #define X(name, text) CLIENT_REASON_##name,

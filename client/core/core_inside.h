@@ -226,6 +226,7 @@ struct client_core {
     bool is_tool;          /* see config */
     bool keeps_list;       /* see config */
     bool fixed;            /* no managers: the addresses are the only partition's */
+    uint64_t whole_share;     /* with needs_all_slots: the share of all hash slots; else 0 */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
     bool hedges_at_once;   /* see config */
     uint8_t window;        /* see config */

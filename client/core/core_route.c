@@ -105,6 +105,10 @@ void route_wrong_group(struct client_core *core, struct request *request, bool h
     struct call *call = request->call;
     if (has_moved)
         sends_note_moved(&request->sends);
+    if (request->purpose == REQUEST_FOR_PAGE && core->whole_share != 0 && request->share == core->whole_share) {
+        call_fail(core, call, CLIENT_REASON_PARTIAL);
+        return;
+    }
     if (core->fixed && has_moved && request->purpose == REQUEST_FOR_PAGE && request->share == 0) {
         core->servers[0]->share = WIRE_SHARE_ANY; /* without managers there is no table */
         scan_halt(core, call);

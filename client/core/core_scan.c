@@ -7,7 +7,8 @@
  * last key of the one before, so however often a page is asked for no key comes twice.
  *
  * Each question names the hash slots that the client expects of the partition. If they have moved, the scan drops the
- * pages that it has not merged, and goes on behind its last key by the new table.
+ * pages that it has not merged, and goes on behind its last key by the new table. A client without managers has no table:
+ * it names all slots, so that one partition of several refuses.
  *
  * A scan that is to end early asks for no more than it needs. Servers of older versions do not understand that, and
  * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. If a
@@ -37,6 +38,9 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
     }
     if (part->refusals == 0 || !core->servers[index]->has_founded_slots)
         body.share = core->servers[index]->share;
+    const bool needs_all = core->whole_share != 0 && !call->one_partition && part->refusals == 0;
+    if (needs_all)
+        body.share = core->whole_share;
     if (part->refusals == 0) {
         body.keys_only = call->keys_only;
         body.limit = call->limit != 0 && left < WIRE_SCAN_PAGE_COUNT ? left : 0;
@@ -48,7 +52,7 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
     wire_writer_free(&bytes);
     part->request->call = call;
     part->request->part = index;
-    part->request->share = core->servers[index]->share;
+    part->request->share = needs_all ? core->whole_share : core->servers[index]->share;
     request_enqueue(core, part->request);
 }
 

@@ -22,8 +22,8 @@ const char *client_service_parse(struct client_service *self, const char *manage
         self->core =
             (struct client_core_config){.managers = self->texts, .manager_count = self->count};
     else
-        self->core =
-            (struct client_core_config){.servers = self->texts, .server_count = self->count};
+        self->core = (struct client_core_config){
+            .servers = self->texts, .server_count = self->count, .needs_all_slots = true};
     return NULL;
 }
 
@@ -44,7 +44,7 @@ void client_service_take(struct client_service *self, const struct wire_program 
 {
     const char *flag = servers == NULL ? "manager_addrs" : "server_addrs";
     if (managers == NULL && servers == NULL)
-        wire_flags_fail(program, flag, NULL, "the managers' addresses");
+        wire_flags_fail(program, flag, NULL, CLIENT_MANAGERS_EXPECTED);
     if (managers != NULL && servers != NULL)
         wire_flags_fail(program, flag, servers, "only one of --manager_addrs and --server_addrs");
     const char *problem = client_service_parse(self, managers, servers);

@@ -42,9 +42,12 @@ const struct client_service *client_service_of(const struct madkv *kv);
 void client_service_nodes(const struct client_core_config *service, uint64_t cluster,
                           struct client_node *nodes);
 
-/* Makes a handle without managers call that partition instead of partition 0. No call may be in
- * flight. */
+/* Makes a handle without managers call that partition instead of partition 0, and lets its scans
+ * return that partition's keys alone. No call may be in flight. */
 void client_service_call_partition(struct madkv *kv, uint32_t partition);
+
+/* For the message of a program that got no addresses. */
+#define CLIENT_MANAGERS_EXPECTED "the managers' addresses, here or in MADKV_MANAGER_ADDRS"
 
 /* Those two and --cluster, for a program's table of flags. */
 #define CLIENT_SERVICE_FLAGS(managers, servers)                                                    \

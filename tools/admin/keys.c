@@ -322,7 +322,7 @@ static int run_remove(struct ring *self, char **arguments)
 static void require_managers(const struct ring *self)
 {
     if (self->admin->managers.count == 0)
-        wire_flags_fail(self->admin->program, "manager_addrs", NULL, "the managers' addresses");
+        wire_flags_fail(self->admin->program, "manager_addrs", NULL, CLIENT_MANAGERS_EXPECTED);
 }
 
 /* lines: of keys_log_compare. */

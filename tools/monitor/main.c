@@ -106,7 +106,7 @@ static struct gather_targets take_targets(void)
                                      .cluster = home.cluster,
                                      .takes_any_cluster = home.takes_any_cluster};
     if (settings.manager_addrs == NULL && settings.server_addrs == NULL)
-        wire_flags_fail(&program, "manager_addrs", NULL, "ADDRESS,...");
+        wire_flags_fail(&program, "manager_addrs", NULL, CLIENT_MANAGERS_EXPECTED);
     targets.manager_count = wire_flags_addresses(&program, "manager_addrs", settings.manager_addrs, managers,
                                                  WIRE_REPLICA_COUNT_MAX);
     targets.server_count = wire_flags_addresses(&program, "server_addrs", settings.server_addrs, servers,

@@ -569,6 +569,21 @@ TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
     ck_assert_uint_eq(expect_read(0).share, WIRE_SHARE_ANY);
 }
 
+TEST_LOOP(test_shape_scan_that_needs_all_slots_fails_at_one_partition_of_several, 0, 2)
+{
+    world_free(world);
+    world = world_new_with(0, 3, (struct client_core_config){.needs_all_slots = true});
+    uint64_t call = world_call(world, WIRE_KV_SCAN, "a", "z");
+    ck_assert_uint_eq(expect_read(0).share, share_of(0, 1));
+    refuse_with(&sent, 0, _i == 0 ? WIRE_MOVED : span_text(""));
+    world_expect_done(world, call, CLIENT_FAILED, CLIENT_REASON_PARTIAL);
+
+    world_call(world, WIRE_KV_SCAN, "a", "z");
+    expect_read(0);
+    world_reply(world, &sent, WIRE_STATUS_MALFORMED); /* the server knows no shares */
+    ck_assert_uint_eq(expect_read(0).share, 0);
+}
+
 TEST_LOOP(test_shape_watch_begins_anew_when_its_keys_have_moved, 0, 2)
 {
     bool is_prefix = _i == 0;
