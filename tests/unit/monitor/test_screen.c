@@ -80,10 +80,10 @@ static void assert_has(const char *drawn, const char *expected)
 /* clang-format off */
 static const char HEALTHY[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
-    "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
+    "cluster 00c0ffee12345678  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
     " [1 Overview] 2 Replicas 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
-    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
+    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    CHOSEN    LAG  STORED\n"
     "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
     "s0        s0.1    3/3    1 more    1010  895 us  895 us       120      2  1.0 MB\n"
     "s1        s1.2    3/3    1 more    1010  895 us  895 us       120      2  1.0 MB\n"
@@ -105,10 +105,10 @@ static const char HEALTHY[] =
     "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char TROUBLE[] =
     "NOT HEALTHY: s0.1 does not answer                                       00:16:44\n"
-    "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
+    "cluster 00c0ffee12345678  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
     " [1 Overview] 2 Replicas 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
-    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
+    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    CHOSEN    LAG  STORED\n"
     "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
     "s0        s0.0    2/3    0 more       0       -       -       140     22       -\n"
     "s1        s1.2    2/3    0 more       0  895 us  895 us       120      2  1.0 MB\n"
@@ -130,7 +130,7 @@ static const char TROUBLE[] =
     "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char REPLICAS[] =
     "NOT HEALTHY: s0.1 does not answer                                       00:16:44\n"
-    "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
+    "cluster 00c0ffee12345678  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
     " 1 Overview [2 Replicas] 3 Latency 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "NODE    STATE         ROLE          LAG   QUEUE  FSYNC99  MEMORY    CPU   UPTIME\n"
@@ -155,7 +155,7 @@ static const char REPLICAS[] =
     "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char LATENCY[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
-    "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
+    "cluster 00c0ffee12345678  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
     " 1 Overview 2 Replicas [3 Latency] 4 Storage 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "s0 (2 of 3, up and down for the others): the last 10 s\n"
@@ -180,7 +180,7 @@ static const char LATENCY[] =
     "1-8 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 static const char STORAGE[] =
     "HEALTHY: every group has a leader, every replica is up                  00:16:41\n"
-    "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
+    "cluster 00c0ffee12345678  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
     " 1 Overview 2 Replicas 3 Latency [4 Storage] 5 Events 6 Clients 7 Chain 8 Top\n"
     "\n"
     "NODE    RECORDS  STORED    DISK    FREE  FULL     LOG    CKPT  WRITE/S  FSYNC99\n"

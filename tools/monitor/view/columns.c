@@ -266,7 +266,7 @@ static const struct table_column group_columns[] = {
     {"OP/S", 6, false, 0, fill_throughput, NULL},
     {"P50", 6, false, 1, fill_p50, NULL},
     {"P99", 6, false, 1, fill_p99, NULL},
-    {"COMMIT", 8, false, 4, fill_chosen, NULL},
+    {"CHOSEN", 8, false, 4, fill_chosen, NULL},
     {"APPLIED", 9, false, 7, fill_applied, NULL},
     {"LAG", 5, false, 2, fill_lag, NULL},
     {"STORED", 6, false, 3, fill_bytes, "kv.bytes"},

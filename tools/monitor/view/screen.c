@@ -290,10 +290,15 @@ static void draw_summary(const struct screen *self, const struct watch *watch, s
     struct watch_rate throughput = watch_throughput(watch, NULL);
     if (throughput.known)
         words_rate(rate, throughput.value);
-    grid_printf(grid, 1, 0, GRID_PLAIN,
-                "cluster %08" PRIx64 "  %u of %u replicas up, %zu partition%s  %s op/s  every %g s",
-                picture->cluster >> 32, picture->up_count, picture->replica_count, partitions,
-                partitions == 1 ? "" : "s", rate, (double)self->interval_ms / 1000);
+    char line[160];
+    int width =
+        snprintf(line, sizeof line,
+                 "%016" PRIx64 "  %u of %u replicas up, %zu partition%s  %s op/s  every %g s",
+                 picture->cluster, picture->up_count, picture->replica_count, partitions,
+                 partitions == 1 ? "" : "s", rate, (double)self->interval_ms / 1000);
+    /* The id stays whole, since --cluster takes no part of one. */
+    const char *label = width + (int)strlen("cluster ") <= grid->columns ? "cluster " : "";
+    grid_printf(grid, 1, 0, GRID_PLAIN, "%s%s", label, line);
 }
 
 static void draw_tabs(const struct screen *self, struct grid *grid)
