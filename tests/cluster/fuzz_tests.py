@@ -35,6 +35,7 @@ def test_fuzz_passes_twice_while_a_leader_dies(place):
                 output = output_of(process, EXIT_OK)
             require(fuzz_verdict(output) == "PASSED", output)
             require(f"{calls} of {calls} calls answered" in output, output)
+            require(f"\nCrashes: {f'{victim} (leader)' if crashing == 'yes' else 'none'}\n" in output, output)
             require(read(log_of(3, crashing)) == output, "the log is not what was said")
         come_back(cluster, victim)
 

@@ -13,7 +13,7 @@ import sys
 import tarfile
 
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run_tool, tool, wait_gone
-from lab import cluster as local
+from lab import cluster as local, observer
 from lab.checks import require, wait_until
 from lab.processes import JOINED, children, execute, read, running, write
 
@@ -150,6 +150,35 @@ def test_report_names_the_protocol_that_ran(place):
     put_log(place, runs[0].log_name, runs[0].log(place.path("logs")).replace("quepaxa", "raft"))
     _, text = report(place, "--no-plots")
     require(f"In {len(runs) - 1} of {len(runs)} runs" in text and f"`{runs[0].recipe}` used Raft" in text, text)
+
+
+def test_report_prints_what_the_runs_observed_and_wants_the_course_s_crashes(place):
+    """A log that tells nothing gets no topology. A failed run is shown, whatever its crashes."""
+    can(place)
+    topology = "1 manager, 2 partitions of 5 replicas, on 4 hosts"
+    put_log(place, "bench/bench-1-a-5.log", f"Topology: {topology}\n{bench_text(1, 'a', 5)}Crashes: none\n")
+    for crashes, verdict, counts in (("s0.1 (leader), s0.4", "PASSED", True), ("s0.1 (leader), m.0", "PASSED", False),
+                                     ("m.0 (leader), s0.1, s0.2", "PASSED", False), ("none", "FAILED", True)):
+        put_log(place, "fuzz/fuzz-5-yes.log",
+                f"Topology: {topology}\nCrashes: {crashes}\nFuzz testing result: {verdict}\n")
+        execute(command(place, "--no-plots"), timeout=LIMIT_S)
+        text = read(place.path("report/proj3.md"))
+        require((f"| `5 yes` | {topology} | {crashes} |" if counts else f"(its crashes were {crashes};") in text, text)
+        require(f"| `1 a 5` | {topology} | none |" in text and "`5 no` | not recorded | not recorded |" in text, text)
+
+
+def test_observer_tells_crashes_from_pauses(_place):
+    """s0.0 leads and is restarted, s0.1 pauses, s0.2 stays dead, and s0.3 never ran."""
+    def status(*pids):
+        return {"groups": [{"group": "s0", "replicas": [
+            {"node": f"s0.{index}", "addr": "a:1", "up": bool(pid), "pid": pid,
+             "role": "leader" if pid == 1 else "follower"} for index, pid in enumerate(pids)]}]}
+    seen = observer.Observer("", first := status(1, 2, 3, None))
+    require(observer.topology(first).endswith("4 replicas, on 1 host; down at the start: s0.3"), "another topology")
+    for later, told in ((first, "none"), (None, "not known"), (status(4, None, 3, None), "s0.0 (leader), s0.1"),
+                        (status(4, 2, None, None), "s0.0 (leader), s0.2")):
+        seen.take(later)
+        require(seen.crashes() == f"Crashes: {told}", seen.crashes())
 
 
 def test_report_has_a_place_for_the_members_names(place):
@@ -380,6 +409,9 @@ def test_report_makes_runs_for_real(_place):
         require(result["calls_each"] == 60 and sum(
             kind["ops"] for kind in result["types"].values()) == 120, f"{result}")
         require(spec.logs.protocol(run.log(directory)) == {"p3": "Raft"}.get(project), run.log(directory))
+        require((spec.logs.observed(run.log(directory), "Topology") or "").partition(", on ")[0] == {
+            "p1": "", "p2": "1 manager, 2 partitions of 1 replica", "p3": "3 managers, 1 partition of 3 replicas"
+        }[project], run.log(directory))
         outside = result["outside"]
         if project != "p1" and runner.measured.flush_library():
             require(outside["commits"] > 0 and outside["flushes"] >= 0.95 * outside["commits"], f"{result}")

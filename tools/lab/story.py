@@ -109,10 +109,10 @@ def parameter_problem(given, parameters):
 SIZES = {"nservers": len, "server_rf": lambda partitions: len(partitions[0]["replicas"])}
 
 
-def size_of_service(name, given, managers):
-    """The parameter as the running service has it, for a log; says so in a line if another one was given. A replicated
+def size_of_service(name, given, status):
+    """The parameter as the service's status has it, for a log; says so in a line if another one was given. A replicated
     service's protocol follows it."""
-    status = local.read_status(managers) or {"groups": []}
+    status = status or {"groups": []}
     partitions = [group for group in status["groups"] if group["group"] != "m"]
     if not partitions:
         say(f"the managers do not answer; {name} was given as {given}, and names the log")

@@ -7,6 +7,7 @@ A line that begins with @ in a text is replaced:
     @findings NAME  what those figures show, in sentences; no text says it beforehand
     @outside NAME   flushes, commits, processor time and memory of the runs of that plot
     @verdicts NAME  what the runs of group NAME (fuzz or testcase) came to
+    @observed KIND  the topology and the crashes of the runs of that kind (fuzz or bench), by their logs
     @machine        the machine, and what it can do at all
     @protocol       the protocol that the runs used, by their logs
 
@@ -138,6 +139,17 @@ class Document:
             verdict = self.results.get(run.kind, run.words) or f"missing: `{run.recipe}`"
             rows.append("| " + " | ".join([*run.words, verdict]) + " |")
         return "\n".join(rows)
+
+    def _insert_observed(self, kind: str) -> str:
+        alike: dict[str, list[str]] = {}
+        for run in self.spec.runs:
+            if run.kind == kind and self.results.get(kind, run.words):
+                cells = " | ".join(self.results.observed(run, what) for what in ("Topology", "Crashes"))
+                alike.setdefault(cells, []).append(f"`{' '.join(run.words)}`")
+        if not alike:
+            return "*No topology yet: none of these runs was made.*"
+        return "\n".join([f"| runs of `{self.spec.project}::{kind}` | observed topology | observed crashes |",
+                          "|---|---|---|", *(f"| {', '.join(runs)} | {cells} |" for cells, runs in alike.items())])
 
     def _insert_protocol(self):
         named = sorted(((name, runs) for name, runs in self.results.protocols.items() if name),

@@ -37,6 +37,21 @@ def protocol(text):
     return found and PROTOCOLS[found[1]]
 
 
+def observed(text: str, what: str) -> str | None:
+    """Returns the rest of the line `Topology` or `Crashes` (tools/lab/observer.py), or None if the log does not say."""
+    found = re.search(rf"^{what}: (.*)", text, re.M)
+    return found[1] if found and found[1] != "not known" else None
+
+
+def require_crashes(text: str, wanted: int) -> None:
+    """Raises LogError if the log shows that fewer servers crashed, or no leader."""
+    crashes = observed(text, "Crashes")
+    if crashes is None:
+        return
+    if len(set(re.findall(r"s\d+\.\d+", crashes))) < wanted or not re.search(r"s[\d.]+ \(leader\)", crashes):
+        raise LogError(f"its crashes were {crashes}; expected {wanted} or more servers, with a leader among them")
+
+
 def phase(lines):
     """Throughput and the types' figures of one phase."""
     rates = [found for line in lines if (found := THROUGHPUT.search(line))]

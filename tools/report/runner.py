@@ -16,6 +16,7 @@ import logs
 
 TOOLS = {"bench": "benchmark", "fuzz": "fuzz", "testcase": "testcases"}
 CRASH_PAUSE_S = 1.5     # between a replica's end and its return, and the next one's end
+FIRST_CRASH_S = 0.5     # after a run has begun; on a fast machine it lasts little more than a second
 TOOK_FILE = "took.json"  # in the project's log directory: seconds that each run took
 
 
@@ -59,8 +60,9 @@ class Crashes:
     again; with five replicas a follower dies with it. Where servers are no replicas: one of three, two of
     five, each in turn."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, may_begin=lambda: True):
         self.cluster = cluster
+        self._may_begin = may_begin
         self.count = 0
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._work)
@@ -74,7 +76,9 @@ class Crashes:
         self._thread.join()
 
     def _work(self):
-        while not self._stop.wait(CRASH_PAUSE_S):
+        while not self._may_begin() and not self._stop.wait(local.POLL_INTERVAL_S):
+            pass
+        while not self._stop.wait(CRASH_PAUSE_S if self.count else FIRST_CRASH_S):
             with contextlib.suppress(local.ClusterError):
                 self._crash(self._victims())
 
@@ -143,6 +147,13 @@ def note_outside(path, before, cluster):
         file.write(logs.outside_line(flushes, commits, cpu, cluster.rss_bytes()) + "\n")
 
 
+def has_begun(run, directory) -> bool:
+    """Whether the run has seen its service, so that it will notice a crash."""
+    with contextlib.suppress(logs.LogError):
+        return "\nTopology: " in run.log(directory)
+    return False
+
+
 def make(run, service, directory):
     """One run. Whether its log is whole afterwards."""
     path = os.path.join(directory, run.log_name)
@@ -151,9 +162,9 @@ def make(run, service, directory):
     else:
         with SERVICES[service](run) as (address, cluster):
             before = counts_of(cluster) if run.kind == "bench" else None
-            crashing = run.kind == "fuzz" and "crashing" in run.group.get("columns", ()) and \
-                parameter(run, "crashing") == "yes"
-            with Crashes(cluster) if crashing else contextlib.nullcontext():
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(path)
+            with Crashes(cluster, lambda: has_begun(run, directory)) if run.is_crashing else contextlib.nullcontext():
                 status = execute(command_of(run, address))
             if before and status == 0:
                 note_outside(path, before, cluster)

@@ -60,6 +60,11 @@ class Run:
         return f"just {self.project}::{self.kind} {' '.join(words)}"
 
     @property
+    def is_crashing(self) -> bool:
+        """Whether servers have to crash during it: one of three, or two of five."""
+        return ("crashing", "yes") in zip(self.group.get("columns", ()), self.words)
+
+    @property
     def likeness(self):
         """The same for runs whose calls are the same work."""
         return self.kind, self.words[1] if self.kind == "bench" else ""
@@ -84,7 +89,11 @@ class Run:
 
     def read(self, directory):
         """Its result. logs.LogError: there is no whole log; the text says why."""
-        return PARSERS[self.kind](self.log(directory), self.group.get("calls_min", 0))
+        text = self.log(directory)
+        result = PARSERS[self.kind](text, self.group.get("calls_min", 0))
+        if self.is_crashing and result == "PASSED":  # a failure is never hidden
+            logs.require_crashes(text, int(self.words[0]) // 2)
+        return result
 
 
 def operation_us(wload, clients, replicas):
@@ -143,6 +152,10 @@ class Results:
     def _note_time(self, written):
         self.oldest = min(self.oldest or written, written)
         self.newest = max(self.newest or written, written)
+
+    def observed(self, run: Run, what: str) -> str:
+        """The `Topology` or the `Crashes` of a run that was found."""
+        return logs.observed(run.log(self.directory), what) or "not recorded"
 
     def get(self, kind, words):
         """A run's result, or None."""
