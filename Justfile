@@ -38,6 +38,11 @@ up managers='' partitions='' rf='' *rest:
     @tools/build programs
     @exec tools/cluster up "$@"
 
+# print the local cluster's addresses for your programs: eval "$(just env)"
+[group('1 first steps'), no-exit-message]
+env:
+    @exec tools/cluster env
+
 # call the local cluster: a shell on a terminal, calls on stdin in a pipe, or one call (`just client get k`)
 [group('1 first steps'), no-exit-message]
 client *args:
@@ -74,7 +79,7 @@ inspect dir *args:
 down *args:
     @exec tools/cluster down "$@"
 
-# stop the local cluster and remove its data and ports
+# stop the local cluster and remove its data; the next one gets the same addresses
 [group('1 first steps'), no-exit-message]
 wipe:
     @exec tools/cluster down --wipe
