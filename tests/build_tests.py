@@ -51,4 +51,4 @@ def test_debian_image_and_released_package_are_built():
     """For the tests under real systemd."""
     with packages_locked():
         debian_machines.prepare()
-    debian_machines.released_package(releases.FORMAT_9)
+    debian_machines.released_package(releases.NEWEST)

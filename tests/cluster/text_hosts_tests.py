@@ -25,6 +25,7 @@ CAUSES = {
     "bad_list": "ssh 10.0.0.2 'echo nonsense >/etc/madkv/keys/clients'",
     "was_diverged": f"ssh 10.0.0.2 'mkdir {DATA}/s0.1/diverged'",
 }
+SALVAGE = "Salvaging a cluster"   # it ends with a stopped cluster, so the test of the restore follows it
 LOSE_A_KEY = "madkv-client put billing/1 due; madkv-admin backup last-night; madkv-client delete billing/1"
 
 
@@ -78,6 +79,8 @@ def test_commands_of_the_runbook_run_and_mend_their_problems(place):
         reader, typed = Reader(machines), set()
         reader.type(LOSE_A_KEY)
         for heading, text in sections("runbook.md").items():
+            if heading == SALVAGE:
+                continue
             commands = script(text, reader.shells)
             if heading in CAUSES:
                 reader.type(CAUSES[heading])
@@ -97,7 +100,7 @@ def test_pages_change_clients_restore_and_salvage(place):
         reader.follow("backups.md")
         reader.require_well()
         reader.type("rm -r saved")
-        reader.follow("failures.md")
+        reader.follow("runbook.md", SALVAGE)
         reader.follow("backups.md", "Restoring")
         reader.require_well()
 
@@ -124,7 +127,7 @@ def test_pages_restart_and_resize_by_hand(place):
 @on_debian
 def test_pages_upgrade_the_last_release_under_real_systemd(place):
     """Under load, with one way back. Then the pages that need systemd, or touch its directories, follow."""
-    with DebianMachines(place, "abc", released_package(releases.FORMAT_9)) as machines:
+    with DebianMachines(place, "abc", released_package(releases.NEWEST)) as machines:
         for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
             os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
             shutil.copy(package, folder)

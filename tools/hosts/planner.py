@@ -140,7 +140,7 @@ class Situation:
         login = self.view.places[name].login
         why = self.view.unreachable.get(login) or f"{login} has no data in {self.view.machines[login].data}{name}"
         way = (f"rebuild them with `{self.goal.apply} --rebuild`" if group == MANAGERS and self.goal.path
-               else "read 'A majority of the disks is lost' in tools/docs/failures.md")
+               else "read 'Salvaging a cluster' in tools/docs/runbook.md")
         return self.refuse(f"too few replicas of {group} have their data: {why}; bring the hosts back, correct "
                            f"`data`, or {way}", name)
 
