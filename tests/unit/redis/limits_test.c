@@ -80,14 +80,14 @@ TEST(test_commands_on_many_keys_go_part_by_part_at_older_servers)
 
 TEST(test_read_beyond_the_size_of_a_transaction_goes_part_by_part_and_checks_no_versions)
 {
-    static char value[34000];
+    static char value[50000];
     memset(value, 'v', sizeof value - 1);
     for (int i = 0; i < 70; i++) {
         char key[16];
         snprintf(key, sizeof key, "k%d", i);
         set_key(key, value);
     }
-    ck_assert_uint_eq(calls_for("MGET", 70, "*70\r\n$33999\r\n"), 1 + PARTITIONS);
+    ck_assert_uint_eq(calls_for("MGET", 70, "*70\r\n$49999\r\n"), 1 + PARTITIONS);
 }
 
 TEST(test_watch_asks_the_history_of_an_absent_key)
