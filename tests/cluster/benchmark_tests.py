@@ -93,6 +93,7 @@ def test_benchmark_leaves_no_client_behind(place):
             process.send_signal(signal.SIGTERM)
             output = output_of(process, 128 + signal.SIGTERM)
         lines = [line for line in output.splitlines() if not re.search("stderr: .*(waiting for|connected again)", line)]
+        require(lines.pop(1) == "Topology: 1 manager, 1 partition of 3 replicas, on 1 host", output)
         require(len(lines) < 12 and "PARTIAL: the phase ended early" in output, output)
         require(bench_results(output)["Run"]["READ"]["ops"] > 0, output)
         wait_gone(clients)
