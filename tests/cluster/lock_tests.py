@@ -52,15 +52,16 @@ def test_waiters_get_the_lock_in_order_for_few_commands(place, waiters):
                         while len(turns) == 1 and await waiting() < int(sys.argv[2]) - 1:
                             pass
                 async def waiting():
-                    return len([pair async for pair in alone.pairs(prefix="~queue/")])
-                alone = madkv.AsyncClient(server_addrs=sys.argv[3])
+                    return int((await asyncio.to_thread(subprocess.run, count, capture_output=True)).stdout)
+                count = [sys.argv[5], "--server_addrs", sys.argv[3], "count", "--prefix", "~queue/"]  # in s0 alone
                 kv, turns = madkv.AsyncClient(sys.argv[1]), []
                 await asyncio.gather(*map(turn, range(int(sys.argv[2]))))
                 numbers, tokens, descriptors = zip(*turns)
                 assert list(numbers) == sorted(numbers) and list(tokens) == sorted(set(tokens)), turns
                 assert max(descriptors) < 30
             asyncio.run(main())
-            """, cluster.manager_addrs, str(waiters), cluster.topology.address("s0.0"), name)
+            """, cluster.manager_addrs, str(waiters), cluster.topology.address("s0.0"), name,
+              local.program_path("madkv-client"))
         used = figure(cluster, "s0.0", "proposer.commands") - before
         say(f"{waiters} turns took {used} commands")
         renewals = (time.monotonic() - began) // 2.5   # of each waiter's entry, at most

@@ -20,6 +20,7 @@ C_FILES = "client/library_test client/fork_test client/program_test client/fake 
 MAY_DIFFER = {
     "test_wheel_installs_from_a_git_url_and_runs_outside_the_tree": "It builds the release's own source.",
     "test_library_says_its_release": "It expects the release's own version number.",
+    "test_waiters_get_the_lock_in_order_for_few_commands": "It expects no error from a scan of one partition of two.",
 }
 SETTINGS = {}   # that tools/docs/upgrading.md asks of the release's users
 if RELEASE == releases.FORMAT_9:
