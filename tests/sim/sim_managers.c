@@ -185,6 +185,8 @@ static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *
     const struct sim_node *seat = &sim->nodes[group->first_node + (int)(index % map->server_rf)];
     const struct sim_node *asked = sim_node_at(sim, sim_host_of(map->servers[index].address));
     bool has_moved = seat->dir.host != sim_host_of(map->servers[index].address);
+    if (asked == seat && seat->dir.topology.size == 0)
+        asked = NULL; /* the operator stops it: see empty_silent_servers */
     *status = sim_health_status(sim, asked);
     if (asked != NULL && sim->admin.changes_access) /* as actors/net/key_list.c does */
         wire_figure_number(&status->figures, "keys.version", asked->dir.access_version);
