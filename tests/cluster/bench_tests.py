@@ -9,7 +9,7 @@ import subprocess
 from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
 from nodes import come_back
 from lab import cluster as local
-from lab.checks import kill, require, wait_level
+from lab.checks import figure, kill, require, wait_level, wait_until
 from lab.processes import execute, running, write
 
 BENCH = "madkv-bench"
@@ -61,6 +61,7 @@ def test_bench_refuses_bad_flags_with_one_line(place):
             ([*to_nobody, "--workload", "a", "--server_addrs", NOBODY], "--server_addrs"),
             ([*to_nobody, "--workload", "a", "--through", "cat"], "another of the three"),
             (["--through", "cat", "--workload", "a", "--pipeline", "2"], "--pipeline", "one call"),
+            ([*to_nobody, "--workload", "w", "--ttl_ms", "5", "--ranges"], "--ttl_ms", "only one"),
             (["--through", " ", "--workload", "a"], "--through", "a program"),
             (["--through", "a " * 40, "--workload", "a"], "--through", "at most 32 words"),
             (["--through", "cat", "--workload", "a", "--through_log", "/"], "--through_log"),
@@ -68,6 +69,15 @@ def test_bench_refuses_bad_flags_with_one_line(place):
             ([*to_nobody, "--workload", "a", "--json", "--phases"], "--json", "--phases"),
             (["--manager_addrs", "nowhere", "--workload", "a"], "--manager_addrs", "nowhere")]:
         run(BENCH, flags).refused(EXIT_USAGE, BENCH, *words)
+
+
+def test_bench_gives_every_write_its_ttl(place):
+    """An update without one would take the TTL from a loaded record."""
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        for ttl_ms, left in (("3600000", 100), ("1", 0)):
+            flags = bench_flags(cluster.manager_addrs, "--workload", "w", "--ops", "50", "--json", "--ttl_ms", ttl_ms)
+            require(figures(run(BENCH, flags))["ops"] == 50, "not all were answered")
+            wait_until(f"{left} TTLs", lambda left=left: figure(cluster, "s0.0", "kv.expiring_records") == left)
 
 
 def test_bench_says_that_nobody_answers(_place):

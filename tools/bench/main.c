@@ -22,6 +22,7 @@
 #include "wire/base/error.h"
 #include "wire/cli/flags.h"
 #include "wire/cli/say.h"
+#include "wire/kv/check.h"
 
 enum {
     SECONDS_DEFAULT = 10, /* of a run whose length is not given */
@@ -66,6 +67,7 @@ static struct arguments {
     const char *histogram;     /* path, or NULL */
     const char *seconds;       /* or NULL */
     uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed, transfers;
+    uint64_t ttl_ms;
     bool clients_given, rate_given; /* else a property file may say them */
     bool load, no_load, json, phases, put, ranges, burst, reconnect;
 } given = {.clients = 1, .threads = 1, .depth = 1, .seed = 1};
@@ -155,6 +157,11 @@ static const struct wire_flag FLAGS[] = {
     {.name = "reconnect", .help = BENCH_RECONNECT_HELP, .on = &given.reconnect},
     {.name = "ranges", .help = BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "put", .help = "an UPDATE is a PUT, which returns no old value", .on = &given.put},
+    {.name = "ttl_ms",
+     .argument = "MS",
+     .help = BENCH_TTL_HELP,
+     .number = &given.ttl_ms,
+     .max = WIRE_LIFE_MS_MAX},
     {.name = "load", .help = "load the records first (the default)", .on = &given.load},
     {.name = "no_load", .help = "the records are there already", .on = &given.no_load},
     {.name = "seed",
@@ -212,6 +219,9 @@ static void check_arguments(void)
     if (given.through != NULL && (given.transfers > 0 || given.ranges))
         wire_flags_fail(&PROGRAM, given.ranges ? "ranges" : "transfers", "it and --through",
                         "--manager_addrs or --server_addrs beside it");
+    if (given.ttl_ms > 0 && (given.through != NULL || given.transfers > 0 || given.ranges))
+        wire_flags_fail(&PROGRAM, "ttl_ms", "it and --through, --transfers or --ranges",
+                        "only one of them");
     if (given.through == NULL && given.through_log != NULL)
         wire_flags_fail(&PROGRAM, "through_log", given.through_log, "--through beside it");
 }
@@ -375,6 +385,7 @@ static void fill_plan(struct bench_plan *plan)
         wire_flags_fail(&PROGRAM, "reconnect", "it and --pipeline or a rate", "only one of them");
     plan->transfers = given.transfers;
     plan->updates_by_put = given.put;
+    plan->ttl_ms = given.ttl_ms;
     plan->seed = given.seed;
     plan->rate = given.rate;
     plan->warmup = (wire_time)given.warmup * WIRE_SECOND;

@@ -28,6 +28,7 @@ enum bench_end bench_run(const struct bench_plan *plan, const char *progress,
 
 #define BENCH_BURST_HELP "count from the start, while the clients connect"
 #define BENCH_RECONNECT_HELP "each operation has a new client"
+#define BENCH_TTL_HELP "each write, also of the load, is a put with this TTL; 0: no TTL"
 #define BENCH_SECONDS_MIN 0.001 /* of a run */
 
 /* Makes the run that is under way, or the next one, end. For signal handlers. */

@@ -38,6 +38,7 @@ struct bench_plan {
     bool is_burst;        /* the first calls of each client count, too */
     bool reconnects;      /* each operation has a new client; only with depth 1 and without a rate */
     bool updates_by_put;  /* an UPDATE is a PUT, which returns no old value */
+    uint64_t ttl_ms;      /* of each record written, also by a load; 0: none */
     uint64_t seed;        /* of all choices; thread i takes seed + i */
     wire_time warmup;     /* before counting begins */
     wire_time duration;   /* counted operations start within it; 0: no limit */
