@@ -326,20 +326,6 @@ static enum wire_exit load(const struct bench_plan *run)
     return WIRE_EXIT_FAILED;
 }
 
-static enum wire_exit write_histogram(const struct bench_result *result, const char *path)
-{
-    FILE *file = fopen(path, "w");
-    bool good = file != NULL;
-    if (good) {
-        bench_result_print_histogram(result, file);
-        good = ferror(file) == 0;
-        good &= fclose(file) == 0;
-    }
-    if (!good)
-        wire_say("cannot write %s: %s", path, strerror(errno));
-    return good ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
-}
-
 static void print(const struct bench_result *result, const struct bench_plan *plan)
 {
     const struct bench_about about = {.workload = given.workload,
@@ -366,7 +352,7 @@ static enum wire_exit run(const struct bench_plan *plan)
         status = WIRE_EXIT_FAILED;
     if (end != BENCH_DONE)
         wire_say("%s; results are partial", why);
-    if (given.histogram != NULL && write_histogram(&result, given.histogram) != WIRE_EXIT_OK)
+    if (given.histogram != NULL && !bench_result_write_histogram(&result, given.histogram))
         status = WIRE_EXIT_FAILED;
     print(&result, plan);
     return fflush(stdout) == 0 ? status : WIRE_EXIT_FAILED;

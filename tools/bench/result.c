@@ -1,6 +1,10 @@
 #include "tools/bench/result.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <string.h>
+
+#include "wire/cli/say.h"
 
 /* --- counting -------------------------------------------------------------------------------- */
 
@@ -215,4 +219,18 @@ void bench_result_print_histogram(const struct bench_result *self, FILE *out)
                         wire_histogram_bucket_end(bucket), latency->counts[bucket]);
         }
     }
+}
+
+bool bench_result_write_histogram(const struct bench_result *self, const char *path)
+{
+    FILE *file = fopen(path, "w");
+    bool good = file != NULL;
+    if (good) {
+        bench_result_print_histogram(self, file);
+        good = ferror(file) == 0;
+        good &= fclose(file) == 0;
+    }
+    if (!good)
+        wire_say("cannot write %s: %s", path, strerror(errno));
+    return good;
 }

@@ -57,5 +57,7 @@ void bench_result_print_json(const struct bench_result *self, const struct bench
  * microseconds and how many fell into it, for every bucket that is not empty. Files add up line by
  * line. */
 void bench_result_print_histogram(const struct bench_result *self, FILE *out);
+/* Writes them to a file. Returns false if that fails, and says why on stderr. */
+bool bench_result_write_histogram(const struct bench_result *self, const char *path);
 
 #endif

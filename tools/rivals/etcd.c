@@ -2,7 +2,8 @@
  * direction.
  *
  *     message    compressed(1)=0 size(4) protobuf
- *     Put        1: key, 2: value
+ *     Put        1: key, 2: value, 3: lease
+ *     LeaseGrant 1: seconds                     answered: 2: lease
  *     Range      1: key, 2: end                 answered: 1: header with 3: revision, 2: each record found
  *     Txn        1: compare, 2: operation       answered: 2: it succeeded, 3: each operation's answer
  *                3: operation if it fails */
@@ -38,6 +39,7 @@ struct etcd {
     size_t asked;             /* bytes of it that were sent */
     struct wire_writer reply; /* the answer's, so far */
     struct wire_writer compare; /* the range that was read last, as a Txn names it */
+    struct wire_writer put;   /* a Put that waits for its lease; empty: none */
     uint64_t revision; /* of the last answer */
     bool puts; /* what was asked */
     bool greeted;             /* READY was reported */
@@ -294,22 +296,23 @@ static nghttp2_nv header(const char *name, const char *value)
                         .valuelen = strlen(value)};
 }
 
-static void etcd_ask(void *state, const struct client_call *call, struct wire_writer *out)
+static void begin_request(struct etcd *self)
 {
-    struct etcd *self = state;
-    self->puts = call->op == WIRE_KV_PUT || call->op == WIRE_KV_SWAP;
+    wire_writer_clear(&self->ask);
+    wire_write_raw(&self->ask, span_of("\0\0\0\0\0", PREFIX_BYTES));
+}
+
+static void send_request(struct etcd *self, const char *path, struct wire_writer *out)
+{
     const nghttp2_nv headers[] = {
         header(":method", "POST"),
         header(":scheme", "http"),
-        header(":path", self->puts ? "/etcdserverpb.KV/Put" : call->op == WIRE_KV_CHECK ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range"),
+        header(":path", path),
         header(":authority", "etcd"),
         header("content-type", "application/grpc"),
         header("te", "trailers"),
     };
     const nghttp2_data_provider body = {.read_callback = read_ask};
-    wire_writer_clear(&self->ask);
-    wire_write_raw(&self->ask, span_of("\0\0\0\0\0", PREFIX_BYTES));
-    say_call(self, call);
     uint32_t size = htobe32((uint32_t)(self->ask.size - PREFIX_BYTES));
     memcpy(self->ask.data + 1, &size, sizeof size);
     self->asked = 0;
@@ -318,6 +321,42 @@ static void etcd_ask(void *state, const struct client_call *call, struct wire_wr
     nghttp2_submit_request(self->session, NULL, headers, sizeof headers / sizeof headers[0], &body,
                            NULL);
     say_pending(self, out);
+}
+
+/* A TTL in etcd belongs to a lease. Each key gets its own, so that it could be renewed alone. */
+static void ask_for_lease(struct etcd *self, const struct wire_effect *put, struct wire_writer *out)
+{
+    say_field(&self->put, 1, put->key);
+    say_field(&self->put, 2, put->value);
+    begin_request(self);
+    say_number(&self->ask, 1, (put->life + 999) / 1000);
+    send_request(self, "/etcdserverpb.Lease/LeaseGrant", out);
+}
+
+static void put_with_lease(struct etcd *self, uint64_t lease, struct wire_writer *out)
+{
+    assert(lease != 0); /* that would mean no TTL */
+    self->puts = true;
+    begin_request(self);
+    wire_write_raw(&self->ask, wire_writer_span(&self->put));
+    wire_writer_clear(&self->put);
+    say_number(&self->ask, 3, lease);
+    send_request(self, "/etcdserverpb.KV/Put", out);
+}
+
+static void etcd_ask(void *state, const struct client_call *call, struct wire_writer *out)
+{
+    struct etcd *self = state;
+    struct wire_effect put;
+    if (self->transfer == NO_TRANSFER && rival_find_ttl_put(call, &put)) {
+        ask_for_lease(self, &put, out);
+        return;
+    }
+    self->puts = call->op == WIRE_KV_PUT || call->op == WIRE_KV_SWAP;
+    const char *path = self->puts ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Range";
+    begin_request(self);
+    say_call(self, call);
+    send_request(self, call->op == WIRE_KV_CHECK ? "/etcdserverpb.KV/Txn" : path, out);
 }
 
 static enum rival_event etcd_hear(void *state, struct span *in, struct wire_writer *out)
@@ -339,6 +378,10 @@ static enum rival_event etcd_hear(void *state, struct span *in, struct wire_writ
     if (!self->good || self->reply.size < PREFIX_BYTES)
         return RIVAL_REFUSED;
     struct span message = span_of(self->reply.data + PREFIX_BYTES, self->reply.size - PREFIX_BYTES);
+    if (self->put.size > 0) {
+        put_with_lease(self, find_field(&message, 2), out);
+        return RIVAL_NOTHING;
+    }
     struct span head = message;
     find_field(&head, 1);
     self->revision = find_field(&head, 3);
@@ -360,6 +403,7 @@ static void etcd_end(void *state)
     wire_writer_free(&self->ask);
     wire_writer_free(&self->reply);
     wire_writer_free(&self->compare);
+    wire_writer_free(&self->put);
     wire_writer_free(&self->accounts[0].key);
     wire_writer_free(&self->accounts[1].key);
 }

@@ -10,6 +10,7 @@
 #include "tools/rivals/rival.h"
 #include "wire/cli/flags.h"
 #include "wire/cli/say.h"
+#include "wire/kv/check.h"
 
 enum { LOADERS = 100 };
 
@@ -18,10 +19,10 @@ static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nat
 
 /* What the command line says. */
 static struct arguments {
-    const char *protocol, *host, *workload, *seconds;
-    uint64_t port, clients, records;
+    const char *protocol, *host, *workload, *seconds, *histogram;
+    uint64_t port, clients, records, ttl_ms, seed;
     bool load, ranges, transfers, burst, reconnect;
-} given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1};
+} given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1, .seed = 1};
 
 static const struct wire_flag FLAGS[] = {
     {.name = "protocol",
@@ -57,6 +58,20 @@ static const struct wire_flag FLAGS[] = {
     {.name = "reconnect", .help = BENCH_RECONNECT_HELP, .on = &given.reconnect},
     {.name = "ranges", .help = "etcd: " BENCH_RANGES_HELP, .on = &given.ranges},
     {.name = "transfers", .help = "etcd: an UPDATE moves 1 between two of --records accounts", .on = &given.transfers},
+    {.name = "ttl_ms",
+     .argument = "MS",
+     .help = "etcd and Redis: " BENCH_TTL_HELP,
+     .number = &given.ttl_ms,
+     .max = WIRE_LIFE_MS_MAX},
+    {.name = "seed",
+     .argument = "N",
+     .help = "seed of the random choices",
+     .number = &given.seed,
+     .max = INT64_MAX},
+    {.name = "histogram",
+     .argument = "FILE",
+     .help = "write the latency histograms to this file",
+     .text = &given.histogram},
     {.name = "load", .help = "only write the records, which are not there yet", .on = &given.load},
 };
 
@@ -82,6 +97,10 @@ static struct rival_target parse_target(void)
         wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd, nats, redis or zookeeper");
     if ((given.ranges || given.transfers) && target.protocol != &rival_etcd)
         wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd with --ranges or --transfers");
+    if (given.ttl_ms > 0 && target.protocol != &rival_etcd && target.protocol != &rival_redis)
+        wire_flags_fail(&PROGRAM, "protocol", given.protocol, "etcd or redis with --ttl_ms");
+    if (given.ttl_ms > 0 && (given.ranges || given.transfers))
+        wire_flags_fail(&PROGRAM, "ttl_ms", "it and --transfers or --ranges", "only one of them");
     if (given.transfers && given.records < 2)
         wire_flags_fail(&PROGRAM, "records", given.records == 0 ? "0" : "1", "at least 2 accounts for --transfers");
     address->sin_family = AF_INET;
@@ -120,7 +139,8 @@ int main(int argc, char **argv)
                               .clients = given.load ? LOADERS : given.clients,
                               .threads = 1,
                               .depth = 1,
-                              .seed = 1,
+                              .seed = given.seed,
+                              .ttl_ms = given.ttl_ms,
                               .value_bytes = given.ranges ? BENCH_RANGES_VALUE_BYTES : ycsb_workload_record_bytes(&workload),
                               .ranges = given.ranges,
                               .transfers = given.transfers,
@@ -141,5 +161,7 @@ int main(int argc, char **argv)
                                       .records = workload.record_count,
                                       .value_bytes = plan.value_bytes};
     bench_result_print_json(&result, &about, stdout);
+    if (given.histogram != NULL && !bench_result_write_histogram(&result, given.histogram))
+        return 1;
     return ended == BENCH_DONE && total.errors == 0 && total.missing == 0 ? 0 : 1;
 }

@@ -25,9 +25,26 @@ static void say_string(struct wire_writer *out, struct span text)
     wire_write_text(out, "\r\n");
 }
 
+static void say_ttl_put(struct wire_writer *out, const struct wire_effect *put)
+{
+    char ttl_ms[32];
+    snprintf(ttl_ms, sizeof ttl_ms, "%" PRIu64, put->life);
+    wire_write_text(out, "*5\r\n");
+    say_string(out, span_text("SET"));
+    say_string(out, put->key);
+    say_string(out, put->value);
+    say_string(out, span_text("PX"));
+    say_string(out, span_text(ttl_ms));
+}
+
 static void redis_ask(void *self, const struct client_call *call, struct wire_writer *out)
 {
     (void)self;
+    struct wire_effect put;
+    if (rival_find_ttl_put(call, &put)) {
+        say_ttl_put(out, &put);
+        return;
+    }
     bool reads = call->op == WIRE_KV_GET;
     wire_write_text(out, reads ? "*2\r\n" : "*3\r\n");
     say_string(out, span_text(reads ? "GET" : "SET"));

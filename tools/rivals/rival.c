@@ -25,6 +25,16 @@ static struct rival *rival_of(struct bench_caller *caller)
     return (struct rival *)caller;
 }
 
+bool rival_find_ttl_put(const struct client_call *call, struct wire_effect *put)
+{
+    struct wire_check check;
+    if (call->op != WIRE_KV_CHECK || wire_check_decode(call->value, &check) != WIRE_OK ||
+        check.effects[0].kind != WIRE_EFFECT_PUT || check.effects[0].life == WIRE_LIFE_EVER)
+        return false;
+    *put = check.effects[0];
+    return true;
+}
+
 bool rival_take_line(struct span *in, struct span *line)
 {
     const uint8_t *end = in->size == 0 ? NULL : memchr(in->data, '\n', in->size);

@@ -11,6 +11,7 @@
 #include "tools/bench/caller.h"
 #include "wire/net/stream.h"
 #include "wire/cli/words.h"
+#include "wire/kv/check.h"
 
 enum rival_event {
     RIVAL_NOTHING, /* the input ends before the next event does: come again with more */
@@ -47,6 +48,9 @@ struct rival_target {
 
 /* A bench_open_fn whose opener is a rival_target. */
 struct bench_caller *rival_open(const void *opener, int epoll, bench_done_fn *done, void *argument);
+
+/* Returns true if the call is a put with a TTL, and then fills *put, which points into the call. */
+bool rival_find_ttl_put(const struct client_call *call, struct wire_effect *put);
 
 /* Takes a line off the input, which ends with CR LF; false: it is not there yet. */
 bool rival_take_line(struct span *in, struct span *line);
