@@ -23,7 +23,7 @@ import subprocess
 import tempfile
 import time
 
-from lab import cluster as local, story
+from lab import checks, cluster as local, story
 from lab.processes import cpu_s, execute, read, resident_bytes
 
 RUN_LIMIT_S = 120.0          # beyond a run's own length
@@ -137,6 +137,19 @@ class Measured(local.Cluster):
             sent_bytes_per_op={name: (said[name] - sent[name]) / max(result["ops"], 1) for name in said},
             cpu_us_per_op=(cpu - before[2]) * 1e6 / result["ops"] if result["ops"] else None)
         return result
+
+    def load_command(self):
+        """See rounds.Store. An update returns no old value."""
+        key = ("--key_file", os.path.join(self._keys, "admin.key")) if self._keys else ()
+        return self.command("madkv-bench", "--json", "--no_load", "--put", *self._records, *key, build=self.build)
+
+    def pids(self):
+        """See rounds.Store."""
+        return [self.pid(name) for name in self.servers]
+
+    def has_ttls(self):
+        """See rounds.Store."""
+        return any(checks.figure(self, name, "kv.expiring_records") for name in self.servers)
 
     def _run_bench(self, *flags, timeout_s=RUN_LIMIT_S):
         command = self.command("madkv-bench", "--json", *self._records, *flags, build=self.build)

@@ -33,18 +33,24 @@ class Total:
         self.seconds += run["seconds"]
         self.cpu_us += run["cpu_us_per_op"] * run["ops"]
         self.first_calls += FIRST_CALLS * run["clients"]
+        self.add_latencies(histogram)
+
+    def add_latencies(self, histogram: str) -> None:
         for line in histogram.splitlines():
             if not line.startswith("#"):
                 _, latency, count = line.split()
                 self.latencies[int(latency)] += int(count)
 
-    def figures(self) -> dict[str, float]:
-        """As if the slices were one run."""
+    def p99_us(self) -> int:
         calls = self.latencies.total()
         rising = sorted(self.latencies)
         seen = itertools.accumulate(self.latencies[latency] for latency in rising)
-        return {"tput": calls / self.seconds,
-                "p99_us": next(latency for latency, count in zip(rising, seen) if 100 * count >= 99 * calls),
+        return next(latency for latency, count in zip(rising, seen) if 100 * count >= 99 * calls)
+
+    def figures(self) -> dict[str, float]:
+        """As if the slices were one run."""
+        calls = self.latencies.total()
+        return {"tput": calls / self.seconds, "p99_us": self.p99_us(),
                 "cpu_us_per_op": self.cpu_us / (calls + self.first_calls)}
 
 
