@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import itertools
 import os
 import runpy
 import shutil
@@ -13,9 +14,9 @@ from unittest import mock
 
 from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, TOOL_TIMEOUT_S, Skip, output_of, run, run_tool,
                      running_tool, smaller_tool, tool_module)
-from lab import cluster as local, measured, profiling, shares, slices, turns
+from lab import cluster as local, measured, profiling, rounds, shares, slices, turns
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
-from lab.processes import children, execute
+from lab.processes import children, execute, read, write
 
 LIMIT_S = 300.0
 
@@ -96,6 +97,54 @@ def test_rows_take_turns_and_the_page_gets_their_medians_and_spread(_place):
     require(pages.spread(found) == "spread 30 % (50 %)", pages.spread(found))
     shown = [pages.rounded(value) for value in (0, 0.0934, 0.996, 9.96, 1234, 181354)]
     require(shown == ["0", "0.093", "1.0", "10", "1,200", "180,000"], f"{shown}")
+
+
+def scripted_turn(ops, cpu_after_s=0):
+    """A result of rounds.take_turn."""
+    return {"ops": ops, "seconds": 1, "cpu_s": 2, "cpu_after_s": cpu_after_s, "max_us": 9, "records": 1,
+            "histogram": f"UPDATE 9 {ops}"}
+
+
+def test_rounds_cancel_a_drift_and_count_work_after_the_load(_place):
+    """The machine slows to less than half. The stores answer equally fast, but one puts work off."""
+    speeds = itertools.count(1000, -10)
+    loads = {name: rounds.Load(name, "w", 1, 6) for name in ("a", "late", "b")}
+    with mock.patch.object(rounds, "take_turn", lambda load, *_, seed: scripted_turn(next(speeds), load.store == "late")):
+        cells = rounds.compare(loads, 3)
+    require([cell["tput"] for cell in cells.values()] == [735, 735 / 1.5, 735], f"{cells}")
+    require([run["tput"] for run in cells["a"]["runs"]] == [765, 735, 705], f"{cells}")
+
+
+def test_rounds_count_a_rare_stall_of_a_sustained_load(_place):
+    """The median run has none."""
+    with mock.patch.object(rounds, "take_turn", lambda *_, seed: scripted_turn(10 if seed == 5 else 100)):
+        cell = rounds.compare({"a": rounds.Load(None, "w", 1, 6)}, 3, is_sustained=True)["a"]
+    require(cell["tput"] == 95, f"{cell}")
+
+
+def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(place):
+    """Equal rows are no reason to refuse."""
+    sys.path.append(os.path.join(local.ROOT, "tools", "bench"))   # as when it is run, for its modules
+    tool = tool_module("bench/publish")
+    for path in (tool.FRONT_PAGE, tool.BENCH_PAGE, tool.PLOT):
+        os.makedirs(os.path.dirname(place.path(path)), exist_ok=True)
+        write(place.path(path), read(os.path.join(local.ROOT, path)))
+
+    def publish(spread, keyed_rate, measures=True):
+        def cell(rate):
+            return turns.median_run([rounds.add_up([scripted_turn(round(rate * share))]) for share in (1, 1, 1 + spread)])
+        tool.json_of = lambda *_: {store: {point: cell(keyed_rate if "credentials" in store else 1000)
+                                           for point, _ in tool.pages.point_names("acw")} for store in tool.pages.STORES}
+        with contextlib.redirect_stderr(io.StringIO()) as said:
+            is_written = tool.publish(tool.Run(5, 3, {}, place.directory, measures), "stores")
+        require(said.getvalue().count("\n") == (not is_written), said.getvalue())
+        return said.getvalue() or read(place.path(tool.FRONT_PAGE))
+    require("both rates stayed within the spread" in publish(0.15, 1200), "noise is a headline")
+    page = publish(0.15, 600)
+    require("they answered 600 reads or 600 updates" in page, page)
+    require("spread of 56.0 %" in publish(0.56, 600), "not refused")
+    require("spread of 56.0 %" in publish(0, 600, measures=False), "the results are lost")
+    require(read(place.path(tool.FRONT_PAGE)) == page, "a refused table changed the page")
 
 
 def test_shares_of_a_processor_are_refused_in_one_line_without_cgroups(_place):

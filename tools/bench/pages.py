@@ -23,9 +23,12 @@ STORES = {  # as tools/rivals/run names them: as the pages do
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
 }
-ROWS = {"madkv": STORES["madkv"], "madkv-credentials": STORES["madkv-credentials"],
-        "madkv-builtin": "with `--peer_sockets builtin`", **STORES}  # of their table
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
+SPREAD_MAX = 0.2  # of a table's typical cell: beyond it, the runs of cells that differ by a factor of 1.5 can overlap
+
+
+class TooNoisy(Exception):
+    """A table's spread hides its differences."""
 
 
 def fill(page: str, name: str, text: str) -> str:
@@ -62,11 +65,34 @@ def longest_ms(cell: Results) -> str:
     return rounded(max(run["max_us"] for run in cell["runs"]) / 1000)
 
 
+def cell_spread(cell: Results) -> float:
+    """Returns how far its furthest run lay from its rate, as a share of that rate."""
+    return float(max(abs(run["tput"] / cell["tput"] - 1) for run in cell["runs"]))
+
+
+def typical_spread(rows: Results) -> float:
+    return statistics.median(cell_spread(cell) for row in rows.values() for cell in row.values())
+
+
 def spread(rows: Results) -> str:
-    """Says how far the runs of a cell lay from its median."""
-    furthest = [max(abs(run["tput"] / cell["tput"] - 1) for run in cell["runs"])
-                for row in rows.values() for cell in row.values()]
-    return f"spread {100 * statistics.median(furthest):.0f} % ({100 * max(furthest):.0f} %)"
+    """Says the spread of the typical cell, and of the worst."""
+    worst = max(cell_spread(cell) for row in rows.values() for cell in row.values())
+    return f"spread {100 * typical_spread(rows):.0f} % ({100 * worst:.0f} %)"
+
+
+def checked_spread(rows: Results) -> str:
+    """As `spread`, or raises TooNoisy. The rule ignores how close the rows are, since some are truly equal."""
+    if (typical := typical_spread(rows)) > SPREAD_MAX:
+        raise TooNoisy(f"its spread of {100 * typical:.1f} % hides its differences; "
+                       f"expected at most {100 * SPREAD_MAX:.0f} %")
+    return spread(rows)
+
+
+def differ(one: Results, other: Results, rows: Results) -> bool:
+    """Returns whether two cells lie further apart than their spreads. Three runs may agree by chance, so each cell
+    has at least the typical spread of its table."""
+    margin = sum(cell["tput"] * max(cell_spread(cell), typical_spread(rows)) for cell in (one, other))
+    return bool(abs(one["tput"] - other["tput"]) > margin)
 
 
 def point_names(workloads: str) -> list[tuple[str, str]]:
@@ -75,16 +101,31 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
             for workload in workloads for clients in CLIENTS]
 
 
+def encryption(stores: Results) -> str:
+    """Names only the differences that exceed the spread."""
+    plain, keyed = stores["madkv"], stores["madkv-credentials"]
+    rates = [f"{rounded(keyed[point]['tput'])} {WORKLOADS[point[0]]}" for point in ("c100", "w100")
+             if differ(plain[point], keyed[point], stores)]
+    if not rates:
+        return "With encryption both rates stayed within the spread."
+    rest = "; the other rate stayed within the spread" if len(rates) == 1 else ""
+    return f"With encryption they answered {' or '.join(rates)}{rest}."
+
+
 def headline(stores: Results) -> str:
-    reads, updates, keyed_reads, keyed_updates = (
-        rounded(stores[store][point]["tput"]) for store in ("madkv", "madkv-credentials") for point in ("c100", "w100"))
-    run = stores["madkv"]["w100"]
-    return (f"With 100 clients on {stores['madkv']['c100']['records']:,} records of 1 KB, three replicas answered "
-            f"{reads} linearizable reads or {updates} durable updates a second.\n"
-            f"With encryption they answered {keyed_reads} reads or {keyed_updates} updates. "
-            f"In runs of {run['seconds']:.0f} s, 99 % of the "
-            f"updates took at most {rounded(run['p99_us'] / 1000)} ms, and the longest {longest_ms(run)} ms.\n"
+    reads, updates = stores["madkv"]["c100"], stores["madkv"]["w100"]
+    return (f"With 100 clients on {reads['records']:,} records of 1 KB, three replicas answered "
+            f"{rounded(reads['tput'])} linearizable reads or {rounded(updates['tput'])} durable updates a second.\n"
+            f"The runs' spread was {100 * max(map(cell_spread, (reads, updates))):.0f} %. {encryption(stores)}\n"
+            f"Over {updates['seconds']:.0f} s, 99 % of the updates took at most "
+            f"{rounded(updates['p99_us'] / 1000)} ms, and the longest {longest_ms(updates)} ms; "
+            f"craft's longest took {longest_ms(stores['craft']['w100'])} ms.\n"
             "Replicas and clients shared one machine and one disk.")
+
+
+def run_seconds(cell: Results) -> str:
+    """Returns the length of its shortest run: a run is longer than planned if its last calls stall."""
+    return rounded(min(run["seconds"] for run in cell["runs"]))
 
 
 def rivals(stores: Results, caption: str) -> str:
@@ -94,7 +135,13 @@ def rivals(stores: Results, caption: str) -> str:
     return table(["workload, clients", *(name for _, name in points), "longest update, ms", "flushes/s"],
                  ([label, *(with_p99(stores[store][key]) for key, _ in points),
                    longest_ms(stores[store]["w100"]), flushes(stores[store]["w100"])]
-                  for store, label in ROWS.items()), caption)
+                  for store, label in STORES.items()), caption)
+
+
+def sessions(stores: Results, caption: str) -> str:
+    return table(["100 clients", "puts without a TTL", "with a TTL", "ratio", "longest put without, ms", "with, ms"],
+                 ([STORES[store], with_p99(row["plain"]), with_p99(row["ttl"]), ratio(row["ttl"], row["plain"]),
+                   longest_ms(row["plain"]), longest_ms(row["ttl"])] for store, row in stores.items()), caption)
 
 
 def settings(rows: Results, base: str, caption: str) -> str:
@@ -181,18 +228,21 @@ OURS, THEIRS, UNEQUAL = "#1f6feb", "#8c959f", "#d0d7de"
 
 
 def panel(stores: Results, workload: str, clients: int) -> Iterable[str]:
-    """Each panel has its own scale, which begins at 0."""
+    """Each panel has its own scale, which begins at 0. A stroke goes from a bar's slowest run to its fastest."""
     left, top = LABELS_WIDTH + PANEL_WIDTH * list(WORKLOADS).index(workload), PANEL_HEIGHT * CLIENTS.index(clients)
-    rates = {store: stores[store][f"{workload}{clients}"]["tput"] for store in STORES}
+    cells = {store: stores[store][f"{workload}{clients}"] for store in STORES}
+    scale = BAR_WIDTH / max(run["tput"] for cell in cells.values() for run in cell["runs"])
     yield (f'<text x="{left}" y="{top + TITLE_HEIGHT - 10}" font-weight="bold">'
            f'{clients} client{"s" * (clients > 1)}: {WORKLOADS[workload]}</text>')
-    for row, (store, rate) in enumerate(rates.items()):
-        width, bar_top = BAR_WIDTH * rate / max(rates.values()), top + TITLE_HEIGHT + ROW_HEIGHT * row
+    for row, (store, cell) in enumerate(cells.items()):
+        width, bar_top = scale * cell["tput"], top + TITLE_HEIGHT + ROW_HEIGHT * row
+        ends = [round(left + scale * run["tput"]) for run in cell["runs"]]
         colour = OURS if store.startswith("madkv") else UNEQUAL if store in ("nats", "redis") else THEIRS
         if left == LABELS_WIDTH:
             yield f'<text x="{left - 8}" y="{bar_top + 11}" text-anchor="end">{STORES[store]}</text>'
         yield f'<rect x="{left}" y="{bar_top}" width="{width:.0f}" height="{BAR_HEIGHT}" fill="{colour}"/>'
-        yield f'<text x="{left + width + 5:.0f}" y="{bar_top + 11}">{rounded(rate)}</text>'
+        yield f'<path d="M{min(ends)} {bar_top + 3}v7m0 -3.5H{max(ends)}m0 -3.5v7" stroke="#1f2328"/>'
+        yield f'<text x="{max(ends) + 5}" y="{bar_top + 11}">{rounded(cell["tput"])}</text>'
 
 
 def svg(width: int, height: int, parts: Iterable[str]) -> str:
@@ -207,8 +257,8 @@ def plot(stores: Results) -> str:
     width, height = LABELS_WIDTH + PANEL_WIDTH * len(WORKLOADS), PANEL_HEIGHT * len(CLIENTS) + FOOT_HEIGHT
     return svg(width, height, [
         *(part for clients in CLIENTS for workload in WORKLOADS for part in panel(stores, workload, clients)),
-        f'<text x="{LABELS_WIDTH}" y="{height - 10}" fill="#57606a">Operations a second; each panel has its own scale. '
-        'Pale bars: weaker guarantees.</text>'])
+        f'<text x="{width // 2}" y="{height - 10}" fill="#57606a" text-anchor="middle">Operations a second; '
+        'each panel has its own scale. Strokes span all runs. Pale bars: weaker guarantees.</text>'])
 
 
 # --- the plot of overload: a panel of curves for each load.
