@@ -12,6 +12,7 @@ import contextlib
 import dataclasses
 import json
 import os
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -105,6 +106,16 @@ def take_turn(load: Load, seconds: float, seed: int) -> Run:
     return {**turn, "cpu_after_s": cpu_s(load.store) - after}
 
 
+def try_turn_twice(load: Load, seconds: float, seed: int) -> Run:
+    """etcd fails calls when the machine stalls, and one stall should not cost all stores' turns."""
+    try:
+        return take_turn(load, seconds, seed=seed)
+    except local.ClusterError as error:
+        print(f"madkv: repeating a turn that failed: {error}", file=sys.stderr)
+    wait_idle(load.store)
+    return take_turn(load, seconds, seed=seed)
+
+
 def add_up(turns: Sequence[Run]) -> Run:
     """Returns the figures of several turns as those of one run. Only "tput" includes the work after the load."""
     total = slices.Total()
@@ -126,7 +137,7 @@ def compare(loads: Mapping[str, Load], runs: int, turns: int = TURNS, is_sustain
         for name in reversed(list(loads)) if number % 2 else loads:
             load = loads[name]
             progress.step(f"{name}: workload {os.path.basename(load.workload)}, {load.clients} clients")
-            taken[name].append(take_turn(load, load.seconds / turns, seed=number + 1))
+            taken[name].append(try_turn_twice(load, load.seconds / turns, seed=number + 1))
     progress.end()
     cells = {}
     for name, own in taken.items():

@@ -15,27 +15,31 @@ Starts = Mapping[str, Callable[..., Any]]
 WRITERS = 100
 SHORT_S = 1.5  # at most, of a run of any other point
 OTHERS = ("etcd", "zookeeper", "nats", "redis")  # far from MadKV's rate, so their writers run for a third of the time
+TRIAL_RECORDS = 1000
 SESSIONS = "readproportion=0\nupdateproportion=1\nrequestdistribution=uniform\nrecordcount=100000000\n"
 SESSION_TURNS = 2  # few, so that a turn is longer than the TTL
 TTL_MS = 2000      # etcd's shortest lease
 
 
-def writers(stores: Mapping[str, rounds.Store], seconds: float, runs: int) -> dict[str, Run]:
+def writers(stores: Mapping[str, rounds.Store], seconds: float, runs: int, turns: int) -> dict[str, Run]:
     return rounds.compare({name: rounds.Load(store, "w", WRITERS, seconds / 3 if name in OTHERS else seconds)
-                           for name, store in stores.items()}, runs, is_sustained=True)
+                           for name, store in stores.items()}, runs, turns, is_sustained=True)
 
 
 def all_points(starts: Starts, seconds: float, runs: int) -> dict[str, dict[str, Run]]:
+    turns = rounds.TURNS
+    if seconds < 1:
+        turns, starts = 2, {name: functools.partial(start, records=TRIAL_RECORDS) for name, start in starts.items()}
     with rounds.started(starts) as stores:
         columns = {point: rounds.compare({name: rounds.Load(store, point[0], int(point[1:]), min(seconds, SHORT_S))
-                                          for name, store in stores.items()}, runs)
+                                          for name, store in stores.items()}, runs, turns)
                    for point in ("a1", "a100", "c1", "c100", "w1")}
-        return rounds.by_row({**columns, "w100": writers(stores, seconds, runs)})
+        return rounds.by_row({**columns, "w100": writers(stores, seconds, runs, turns)})
 
 
 def say_writers(starts: Starts, seconds: float, runs: int) -> None:
     with rounds.started(starts) as stores:
-        cells = writers(stores, seconds, runs)
+        cells = writers(stores, seconds, runs, rounds.TURNS)
     last = list(cells)[-1]
     say_head(f"{WRITERS} writers", "updates/s (p99, ms)", f"to {last}", "each run", "longest, ms",
              "work after the load")
