@@ -97,6 +97,10 @@ def take_turn(load: Load, seconds: float, seed: int) -> Run:
         if done.status != 0:
             raise local.ClusterError(f"{' '.join(command)}: {done.stderr.strip() or done.stdout.strip()}")
         turn: Run = {**json.loads(done.stdout), "histogram": read(file.name), "cpu_s": after - before}
+    if load.clients > 1:
+        # Take the mean time of a client. The generator's time lasts until the last client ends, which would cost a
+        # store with long calls a tenth of a short turn.
+        turn["seconds"] = turn["ops"] * turn["avg_us"] / 1e6 / load.clients
     if flushes is not None:  # less those for the clients' first calls, which do not count
         turn["disk_flushes"] = (measured.disk_flushes() - flushes) * turn["ops"] / turn["answered"]
     if load.ttl_ms:
