@@ -3,7 +3,7 @@
 #include "actors/storage/base_private.h"
 #include "wire/base/figures.h"
 
-#define MERGE_EVERY (20 * WIRE_MS)
+#define MERGE_EVERY (5 * WIRE_MS)
 
 enum {
     LIVE_FACTOR = 4,       /* pages may be half empty, and a checkpoint writes changed pages anew */

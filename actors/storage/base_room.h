@@ -16,8 +16,8 @@
 
 #include "wire/base/span.h"
 
-/* Of the pages that one step of a merge changes. */
-#define BASE_STEP_BYTES ((uint64_t)8 << 20)
+/* Of the pages that one step of a merge changes. A flush of the log may wait for all of them. */
+#define BASE_STEP_BYTES ((uint64_t)2 << 20)
 
 struct base_room {
     const char *path; /* of its directory */

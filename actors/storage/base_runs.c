@@ -19,7 +19,7 @@ enum {
     RECORD_BYTES = 128,   /* a record in a run costs as much time as writing so many bytes more */
     SLACK_PAGES = 2,      /* that a block may cost beyond its bytes: the first and the last */
     DENSE_STEPS = 4,      /* dense blocks may cost the bytes of all changes and of so many steps */
-    PART_BYTES = 1 << 20, /* of a run, in one transaction */
+    PART_BYTES = 1 << 19, /* of a run, in one transaction */
 };
 
 struct change {
