@@ -9,6 +9,8 @@
 #define BUSY_FOR (1 * WIRE_SECOND)    /* a peer that serves another one, or has nothing new enough yet */
 #define SHOW_EVERY (WIRE_SECOND / 2)  /* progress */
 #define LOST_MAX 4                    /* times that patience is doubled */
+#define RESUMED_BYTES_A_MS 10000      /* the rate at which an earlier fetch is assumed to have run */
+#define SLOWEST_BYTES_A_MS 100        /* a slower piece counts as an outage, until leaving a peer has cost work */
 #define ALONE_EVERY (30 * WIRE_SECOND) /* said if no peer has what is wanted */
 
 static const struct smr_base *base_of(const struct smr_fetch *self)
@@ -159,12 +161,13 @@ static wire_time leaves_at(const struct smr_fetch *self)
 {
     wire_time latest = self->asked + (self->timing.silence << self->lost);
     wire_time silent_since = wire_time_max(self->asked, self->piece_at);
-    bool is_resumed = self->at.totals.bytes > self->bytes + WIRE_PIECE_BYTES; /* its cost is unknown */
-    if (!self->has_idle_offer || is_resumed)
+    uint64_t resumed_bytes = self->at.totals.bytes > self->bytes ? self->at.totals.bytes - self->bytes : 0;
+    wire_time cost = self->spent + self->quickest + (wire_time)(resumed_bytes / RESUMED_BYTES_A_MS) * WIRE_MS;
+    if (!self->has_idle_offer)
         return latest;
     if (self->at.snapshot == 0)
         return self->asked + 2 * self->timing.resend;
-    return wire_time_min(latest, silent_since + self->timing.piece + ((self->spent + self->quickest) << self->lost));
+    return wire_time_min(latest, silent_since + self->timing.piece + (cost << self->lost));
 }
 
 /* Probes are small, so they do not back off as the question does. */
@@ -523,8 +526,10 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
     }
     memset(self->owes_since, 0, sizeof self->owes_since);
     self->took = now - self->asked;
-    self->quickest = self->quickest == 0 ? self->took : wire_time_min(self->quickest, self->took);
-    self->spent += self->repeats == 0 ? self->took : 0;
+    wire_time longest = self->timing.piece + (wire_time)(buf_span(m->payload).size / SLOWEST_BYTES_A_MS) * WIRE_MS;
+    wire_time cost = self->lost > 0 ? self->took : wire_time_min(self->took, longest);
+    self->quickest = self->quickest == 0 ? cost : wire_time_min(self->quickest, cost);
+    self->spent += self->repeats == 0 ? cost : 0;
     self->slack = wire_time_min(self->slack, 2 * self->took);
     self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
     struct span payload = buf_span(m->payload);

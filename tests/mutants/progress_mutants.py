@@ -5,7 +5,7 @@ STREAMER = "smr/snapshot/streamer.c"
 SLOTS = "smr/keeper/slots.c"
 
 PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
-    ("fetch waits for a dead source", FETCH, "!self->has_idle_offer || is_resumed", "latest > 0 || is_resumed",
+    ("fetch waits for a dead source", FETCH, "if (!self->has_idle_offer)", "if (latest > 0)",
      "snapshots of a majority"),
     ("fetch waits for a source that died halfway", FETCH, "wire_time_min(latest,", "wire_time_max(latest,",
      "unit-smr"),

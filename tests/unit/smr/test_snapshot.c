@@ -128,10 +128,27 @@ TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
     ck_assert_uint_le(fetcher->now, 11 * WIRE_SECOND); /* the group may wait for this replica */
 }
 
-TEST(test_snapshot_soon_goes_on_elsewhere_if_its_source_dies_halfway)
+/* In the second case the fetch has resumed what an earlier process had staged. */
+TEST_LOOP(test_snapshot_soon_goes_on_elsewhere_if_its_source_dies_halfway, 0, 2)
 {
     want(1);
     carry_on(3);
+    if (_i == 1) {
+        struct smr_mark mark;
+        struct wire_writer bytes = {0};
+        carry_on(3);
+        stand_free(fetcher);
+        smr_memory_base_crash(own);
+        struct buf *staged = own.ops->staged(own.self);
+        ck_assert_int_eq(smr_mark_decode(buf_span(staged), &mark), WIRE_OK);
+        mark.totals.bytes += 2 * WIRE_PIECE_BYTES;
+        smr_mark_encode(&mark, &bytes);
+        own.ops->stage(own.self, false);
+        own.ops->stage_commit(own.self, wire_writer_span(&bytes));
+        wire_writer_free(&bytes);
+        buf_unref(&staged);
+        begin_fetcher();
+    }
     end_server(2);
     wire_time died = fetcher->now;
     while (counters()->servers_given_up == 0) {
