@@ -11,7 +11,7 @@ actors_lib = static_library('actors', files(
   'storage/base.c', 'storage/base_compact.c', 'storage/base_merge.c', 'storage/base_read.c', 'storage/base_room.c',
   'storage/base_runs.c', 'storage/base_space.c', 'storage/base_write.c', 'storage/compaction.c', 'storage/convert.c', 'storage/database.c',
   'storage/journal.c', 'storage/lock.c', 'storage/runs/page_meter.c', 'storage/renew.c', 'storage/runs/run_filter.c',
-  'storage/expiry/expiry_runs.c', 'storage/expiry/expiry_write.c', 'storage/read_ahead.c', 'storage/state_record.c',
+  'storage/expiry/expiry_runs.c', 'storage/expiry/expiry_write.c', 'storage/records/read_ahead.c', 'storage/records/state_record.c',
   'storage/runs/runs.c', 'storage/slots.c', 'storage/store.c',
   'storage/store_change.c', 'storage/store_compact.c', 'storage/store_open.c', 'storage/store_queue.c', 'storage/tables.c',
 ), include_directories: root_inc, dependencies: [smr_dep, czmq_dep, zmq_dep, lmdb_dep, threads_dep])

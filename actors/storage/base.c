@@ -12,7 +12,7 @@
 #include "actors/os/clock.h"
 #include "actors/os/disk.h"
 #include "actors/storage/retired.h"
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "smr/machine.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"

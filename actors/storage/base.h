@@ -13,7 +13,7 @@
  * in another one. A table that is neither the base nor marked is emptied when it is opened.
  *
  * The hash is of the value, seeded with the key's, so that a value under a wrong key is noticed too. It
- * is checked whenever the value is read. A long value has a second hash, of its head (actors/storage/state_record.h).
+ * is checked whenever the value is read. A long value has a second hash, of its head (actors/storage/records/state_record.h).
  * A checkpoint takes effect with one synchronous write transaction.
  *
  * A record that does not fit its hash, an error of LMDB's that says that the file makes no sense, a failed

@@ -66,6 +66,7 @@ struct base {
     _Atomic uint64_t kept_bytes; /* that the next checkpoint is expected to write */
     atomic_bool full;            /* the last one failed for lack of space */
     atomic_bool is_at_quota; /* the file system has refused to allocate space that it calls free */
+    atomic_uint run_count;   /* of `runs`, for other threads */
     atomic_uint fillings;    /* how often `full` became true */
     atomic_bool viewed;      /* a view is open */
     _Atomic uint64_t tree, unused; /* as base_room_need asks for them */
@@ -79,9 +80,7 @@ struct base {
     uint64_t map_bytes; /* that the file can grow to; the map is smaller while gaps are measured */
     _Atomic uint64_t gap_bytes, gap_value_bytes; /* as in struct smr_base_space */
     size_t gaps_id;             /* the last transaction that they take into account */
-    enum table current;         /* the table of pairs that is the base */
     struct runs runs;           /* that table and the runs above it, after the last transaction */
-    atomic_uint run_count;      /* of `runs`, for other threads */
     _Atomic uint64_t run_bytes; /* of the runs, which `tree` and `pairs` include */
     uint64_t run_records;       /* in them */
     _Atomic uint64_t run_seeks; /* that they have cost since the last merge for that reason */
@@ -90,10 +89,11 @@ struct base {
     struct base_merge merge;    /* likewise */
     struct base_expiry expiry;  /* likewise */
     const _Atomic uint8_t *format; /* of the directory; NULL: unknown */
+    enum table current;            /* the table of pairs that is the base */
     bool has_staged;               /* the staging table is not empty */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
-    struct compaction compaction; /* of the file */
     atomic_bool is_compacting;    /* it has a copy, for other threads */
+    struct compaction compaction; /* of the file */
     /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
     pthread_mutex_t view_lock;            /* held while a view is being opened */
     pthread_mutex_t read_lock;            /* held while the applier reads */

@@ -1,7 +1,6 @@
 #include "smr/memory/memory_base.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <stdlib.h>
 #include "smr/machine.h"
 
@@ -194,8 +193,8 @@ static enum wire_error end(struct memory_base *base, struct pairs *pairs, struct
 static struct buf *index_key(struct smr_expiry entry)
 {
     struct wire_writer bytes = {0};
-    uint64_t time = htobe64(entry.time_ms);
-    wire_write_raw(&bytes, span_of(&time, sizeof time));
+    for (int shift = 56; shift >= 0; shift -= 8)
+        wire_write_raw(&bytes, span_of(&(uint8_t){(uint8_t)(entry.time_ms >> shift)}, 1));
     wire_write_raw(&bytes, entry.key);
     struct buf *key = buf_copy(wire_writer_span(&bytes));
     wire_writer_free(&bytes);
@@ -239,9 +238,9 @@ static bool memory_scan_expiries(void *self, struct smr_expiry after, smr_expiry
     bool goes_on = base->has_index;
     for (size_t i = seek(&base->expiries, buf_span(from), true); goes_on && i < base->expiries.count; i++) {
         const struct span bytes = buf_span(base->expiries.at[i].key);
-        uint64_t time;
-        memcpy(&time, bytes.data, sizeof time);
-        struct smr_expiry entry = {be64toh(time), span_of(bytes.data + sizeof time, bytes.size - sizeof time)};
+        struct smr_expiry entry = {.key = span_of(bytes.data + sizeof(uint64_t), bytes.size - sizeof(uint64_t))};
+        for (const uint8_t *at = bytes.data; at < entry.key.data; at++)
+            entry.time_ms = entry.time_ms << 8 | *at;
         goes_on = visit(context, entry, true);
     }
     buf_unref(&from);

@@ -208,7 +208,7 @@ static void check_arguments(void)
         (given.manager_addrs != NULL) + (given.server_addrs != NULL) + (given.through != NULL);
     if (ways != 1)
         wire_flags_fail(&PROGRAM, "manager_addrs", ways == 0 ? NULL : "it and another of the three",
-                        "one of --manager_addrs, --server_addrs and --through");
+                        "one of --manager_addrs, --server_addrs and --through, or MADKV_MANAGER_ADDRS");
     if (given.load && given.no_load)
         wire_flags_fail(&PROGRAM, "load", "it and --no_load", "one of the two");
     if (given.json && given.phases)

@@ -9,7 +9,7 @@
 #include "actors/storage/database.h"
 #include "actors/storage/expiry/expiry_runs.h"
 #include "actors/storage/runs/runs.h"
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "client/cli/line.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"

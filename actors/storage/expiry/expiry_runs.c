@@ -3,7 +3,7 @@
 #include <arpa/inet.h>
 
 #include "actors/storage/database.h"
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "wire/base/hash.h"
 
 /* --- blocks ----------------------------------------------------------------------------------- */

@@ -8,7 +8,7 @@
  *     expiries   [run u32][block u32] -> a record of entries: [expiry u64][key's size u32][key] ...
  *                run 0, block 0       -> a record with struct expiry_list
  *
- * Keys are big-endian, and records are as in actors/storage/state_record.h. The list names every
+ * Keys are big-endian, and records are as in actors/storage/records/state_record.h. The list names every
  * block, so damage cannot hide one. This file only reads; expiry_write.c writes. Its functions return
  * 0 or a code of LMDB. Thread: any. */
 #ifndef MADKV_ACTORS_EXPIRY_RUNS_H
@@ -16,7 +16,7 @@
 
 #include <lmdb.h>
 
-#include "actors/storage/read_ahead.h"
+#include "actors/storage/records/read_ahead.h"
 #include "smr/base.h"
 
 #define EXPIRY_NAME "expiries" /* of the table */

@@ -1,4 +1,4 @@
-#include "actors/storage/read_ahead.h"
+#include "actors/storage/records/read_ahead.h"
 
 #include <sys/mman.h>
 #include <sys/resource.h>

@@ -1,6 +1,6 @@
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 
-#include "actors/storage/read_ahead.h"
+#include "actors/storage/records/read_ahead.h"
 #include "smr/machine.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "actors/storage/database.h"
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "smr/machine.h"
 #include "wire/kv/range.h"
 

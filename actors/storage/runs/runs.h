@@ -18,7 +18,7 @@
 
 #include <lmdb.h>
 
-#include "actors/storage/read_ahead.h"
+#include "actors/storage/records/read_ahead.h"
 #include "wire/base/limits.h"
 #include "wire/base/span.h"
 

@@ -1,6 +1,6 @@
 /* The expiry index and the records of the state's file. state_lives_test.c adds crashes, full disks
  * and compactions. */
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "tests/unit/actors/state_model.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"

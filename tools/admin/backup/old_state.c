@@ -5,7 +5,7 @@
 
 #include "actors/storage/database.h"
 #include "actors/storage/runs/runs.h"
-#include "actors/storage/state_record.h"
+#include "actors/storage/records/state_record.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
