@@ -162,7 +162,7 @@ def keys_that_answer(port: int, keys: list[str], count: int) -> list[str]:
 
 def test_redis_invalidation_follows_the_answer_with_the_older_value(place: Place) -> None:
     """A long MGET has read the key, and waits for a partition that sleeps, while the key changes."""
-    keys = [f"k{i}" for i in range(70)]
+    keys = [f"k{i}" for i in range(1030)]  # too many for one transaction
     with place.cluster(managers=1, partitions=2, rf=1) as cluster, cluster.client() as client, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "0", *ALL_EVENTS) as port, \
             Speaker(port) as listener, tracking(port) as direct, \
