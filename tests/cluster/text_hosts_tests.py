@@ -132,7 +132,7 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
             os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
             shutil.copy(package, folder)
         reader = Reader(machines)
-        first, *trial, rest, last = [heading for heading in sections("upgrading.md") if heading[0].isdigit()]
+        first, *trial, rest, last = [heading for heading in sections("upgrading.md") if re.match(r"\d\. ", heading)]
         with machines.loaded():
             reader.follow("upgrading.md", first, *trial)
             reader.require_well("older_version", "way_back_open")

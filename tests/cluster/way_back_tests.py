@@ -119,6 +119,7 @@ def test_nodes_that_can_go_back_to_0_2_0_follow_their_files_of_clients(place: Pl
 def test_apply_gives_the_nodes_the_setting_and_takes_it_away(place: Place) -> None:
     with Machines(place, "a") as machines:
         usual = machines.settings
+        machines.settings = usual + "compatible_with = 0.3.0\n"  # else the new cluster enables all features
         machines.apply("a", 1, "a")
         for line, reason in (("compatible_with = 0.4.0\n", "for compatible_with = 0.4.0"), ("", "closes the way back")):
             machines.settings = usual + line
