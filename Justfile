@@ -254,7 +254,7 @@ bench-memory values='256' scene='all' *rest:
 
 # measure gets, scans, puts and a backup of a server whose data are four times its memory
 [group('5 measure'), no-exit-message]
-bench-cold records='1500000' runs='3' *rest:
+bench-cold records='1600000' runs='3' *rest:
     @tools/build rel
     @exec tools/bench/cold "$@"
 
