@@ -148,6 +148,7 @@ void smr_quest_lead(struct smr_quest *self, wire_time now, const struct wire_lea
     self->is_founding = is_new_group(self, told);
     self->members = told->members;
     self->ordered = 0;
+    self->refused = 0;
     self->has_warned = false;
     self->ask_at = now + SMR_QUEST_PATIENCE;
     if (!self->is_founding || missing(self) == 0)
@@ -229,7 +230,11 @@ enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t
     if ((needs & ~self->used) == 0)
         return WIRE_STATUS_OK;
     demand(self, now, needs, out);
-    bool is_refused = is_overdue(self, now) && has_older_replica(self, needs);
+    /* Only the first refusal waits: a client may ask before each use of an older call. */
+    bool has_waited = is_overdue(self, now) || (needs & ~self->used & self->refused) != 0;
+    bool is_refused = has_waited && has_older_replica(self, needs);
+    if (is_refused)
+        self->refused |= needs;
     if (is_overdue(self, now) && !is_refused)
         warn_of_silence(self, needs, out);
     return is_refused ? WIRE_STATUS_MALFORMED : WIRE_STATUS_BUSY;

@@ -25,8 +25,8 @@
 #include "smr/config.h"
 #include "smr/out.h"
 
-/* No call is refused before the replicas had this long to answer. Also the time between two
- * questions that no call waits for. An answer is recent for twice as long. */
+/* The first call is not refused before the replicas had this long to answer. Also the time
+ * between two questions that no call waits for. An answer is recent for twice as long. */
 #define SMR_QUEST_PATIENCE (1 * WIRE_SECOND)
 /* Between two questions, or two orders, while calls wait. */
 #define SMR_QUEST_AGAIN (50 * WIRE_MS)
@@ -48,6 +48,7 @@ struct smr_quest {
     uint64_t members;        /* of a chain that it leads: a bit for each; 0: a majority commits */
     uint64_t wanted;         /* what calls have needed since `wanted_since` */
     wire_time wanted_since;  /* the demand ends 2 * SMR_QUEST_PATIENCE later */
+    uint64_t refused;        /* what the calls needed that this leadership has refused */
     bool has_warned;         /* this leadership has logged that calls wait */
     wire_time asked;         /* the last question; 0: none yet */
     wire_time ordered;       /* the last USE of this leadership; 0: none yet */

@@ -128,6 +128,13 @@ TEST(test_api_refuses_a_new_command_while_a_replica_is_older)
     assert_refused(stand, WIRE_STATUS_MALFORMED);
     ask(stand, "w"); /* all else goes on */
     stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
+
+    stand->now += 2 * SMR_QUEST_PATIENCE; /* a later call waits only for a new answer */
+    ask(stand, "wn");
+    assert_refused(stand, WIRE_STATUS_BUSY);
+    hear(stand, 1, 0, 0);
+    ask(stand, "wn");
+    assert_refused(stand, WIRE_STATUS_MALFORMED);
     stand_free(stand);
 }
 
