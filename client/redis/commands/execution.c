@@ -56,10 +56,22 @@ static bool is_once(const struct execution *self)
            (execution_has_flag(self, COMMAND_ONCE) && !is_watch(self));
 }
 
+static bool needs_values(const struct execution *self)
+{
+    for (size_t i = 0; i < self->said_count; i++) {
+        size_t from = self->said[i]->command->value_from;
+        if (from > 0 && self->said[i]->count >= from)
+            return true;
+    }
+    return false;
+}
+
+/* An atomic EXISTS over partitions has to fetch the values (begin_read), so it takes fewer keys. */
 static bool is_atomic(const struct execution *self)
 {
-    return is_once(self) ||
-           (self->pair_count <= WIRE_CHECK_KEYS_MAX && !self->is_split && !is_watch(self));
+    bool only_counts = !needs_values(self) && !execution_has_flag(self, COMMAND_WRITES);
+    size_t most = only_counts ? WIRE_SMALL_CHECK_KEYS_MAX : WIRE_CHECK_KEYS_MAX;
+    return is_once(self) || (self->pair_count <= most && !self->is_split && !is_watch(self));
 }
 
 static void begin_round(struct execution *self, enum execution_round round)
@@ -71,16 +83,6 @@ static void begin_round(struct execution *self, enum execution_round round)
     self->reason = CLIENT_REASON_NONE;
     for (uint32_t i = 0; i < self->pair_count; i++)
         self->pairs[i].ask = (struct ask){0};
-}
-
-static bool needs_values(const struct execution *self)
-{
-    for (size_t i = 0; i < self->said_count; i++) {
-        size_t from = self->said[i]->command->value_from;
-        if (from > 0 && self->said[i]->count >= from)
-            return true;
-    }
-    return false;
 }
 
 /* A guard ABSENT answers all but the value. Over several partitions it will not do for a read at one

@@ -61,7 +61,8 @@ TEST(test_commands_take_one_call_up_to_the_keys_of_a_transaction)
 {
     ck_assert_uint_eq(calls_for("MSET", 1024, "+OK"), 1);
     ck_assert_uint_eq(calls_for("MGET", 1024, "*1024\r\n$1\r\nv"), 1);
-    ck_assert_uint_eq(calls_for("EXISTS", 1024, ":1024"), 1);
+    ck_assert_uint_eq(calls_for("EXISTS", 64, ":64"), 1);
+    ck_assert_uint_gt(calls_for("EXISTS", 65, ":65"), 1);
     ck_assert_uint_eq(calls_for("DEL", 1024, ":1024"), 1);
     ck_assert_uint_gt(calls_for("MSET", 1025, "+OK"), 1);
     ck_assert_uint_gt(calls_for("MGET", 1025, "*1025\r\n$1\r\nv"), 1);
