@@ -10,7 +10,7 @@
 #define ONCE_HELP                                                                                                      \
     "one call:\n"                                                                                                      \
     "  madkv-client get k             its value; nothing if there is no such key\n"                                     \
-    "  madkv-client put k v           sets k: found or not_found, whether there was a value before\n"                   \
+    "  madkv-client put k v           sets k: in a pipe found or not_found, whether it had a value\n"                   \
     "  madkv-client swap k v          sets k: the value before\n"                                                       \
     "  madkv-client delete k          removes k: found or not_found\n"                                                  \
     "  madkv-client delete --prefix P removes all keys that begin so: how many\n"                                      \

@@ -56,13 +56,6 @@ static wire_time or_default(wire_time given, wire_time otherwise)
     return given == 0 ? otherwise : given;
 }
 
-static uint64_t share_of_all_slots(void)
-{
-    struct wire_slots all;
-    memset(all.bits, UINT8_MAX, sizeof all.bits);
-    return wire_slots_hash(&all, false);
-}
-
 struct client_core *client_core_new(const struct client_core_config *config)
 {
     assert((config->manager_count == 0) != (config->server_count == 0));
@@ -91,7 +84,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
         core->servers = wire_calloc(1, sizeof(struct group *));
         core->servers[0] = wire_calloc(1, sizeof(struct group));
         core->server_groups = core->owner_reach = 1;
-        core->whole_share = config->needs_all_slots ? share_of_all_slots() : 0;
+        core->whole_share = config->needs_all_slots ? wire_slots_hash_of_all() : 0;
         group_init(core, core->servers[0], 0, core->list.count);
     } else {
         client_managers_init(&core->list, config->managers, config->manager_count);

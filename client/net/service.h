@@ -61,7 +61,7 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition);
          .choice = 1,                                                                              \
          .argument = "ADDRESSES",                                                                  \
          .help = "instead: the servers of a service that has no managers; if they are one "        \
-                 "partition of several, scans lack the other partitions' keys",                    \
+                 "partition of several, scans that need another one fail",                         \
          .text = (servers)},                                                                       \
         CLIENT_CLUSTER_FLAG
 

@@ -287,6 +287,7 @@ int main(int argc, char **argv)
         keeper_run(argv);
     wire_flags_parse(&PROGRAM, argc, argv);
     client_service_take(&store, &PROGRAM, settings.manager_addrs, settings.server_addrs, "address");
+    store.core.needs_all_slots &= engine_flags.name == NULL; /* an engine lies in one partition */
     config.net.core = store.core;
     client_key_take(&PROGRAM);
     size_t count =

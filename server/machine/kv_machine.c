@@ -59,6 +59,17 @@ static bool has_key(const struct kv_machine *self, struct span key)
     return kv_share_owns(&self->store.share, key);
 }
 
+/* A client that expects all slots here asks no other partition, so the keys of its range suffice. */
+static bool has_range(const struct kv_machine *self, const struct wire_kv_call *call)
+{
+    const struct kv_share *share = &self->store.share;
+    if (kv_share_is_expected(share, call->share))
+        return true;
+    const struct wire_bounds bounds = wire_kv_bounds(call);
+    bool has_one_slot = span_equal(bounds.from, bounds.to) || (share->now.tags && wire_bounds_have_one_tag(&bounds));
+    return has_one_slot && has_key(self, bounds.from) && call->share == wire_slots_hash_of_all();
+}
+
 /* Returns true if this partition owns the call's keys. Handlers of the form BODY check their own. */
 static bool has_keys(const struct kv_machine *self, const struct wire_kv_call *call)
 {
@@ -67,7 +78,7 @@ static bool has_keys(const struct kv_machine *self, const struct wire_kv_call *c
     if (wire_kv_has_one_key(call->op))
         return has_key(self, call->key);
     if (wire_kv_operation(call->op)->form == WIRE_KV_FORM_RANGE)
-        return kv_share_is_expected(&self->store.share, call->share);
+        return has_range(self, call);
     for (size_t i = 0; ours && wire_kv_has_check(call->op) && wire_check_key(&self->check, i, &key); i++)
         ours = has_key(self, key) || wire_check_is_range(&self->check, i);
     return ours;

@@ -6,6 +6,7 @@ import socket
 
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, TOOL_TIMEOUT_S, in_own_network, run
 from machines import built_tree
+from madkv_redis.engine import STEADY, need_redis
 from madkv_redis.resp import Speaker, madkv_redis
 from python_tests import holds
 from lab import cluster as local
@@ -79,3 +80,26 @@ def test_no_scan_silently_returns_one_partition_of_several(place: Place) -> None
             """, flags[1], why)
         with madkv_redis(place, *flags) as port, Speaker(port) as speaker:
             require(why in (said := str(speaker.call("KEYS", "*"))), said)
+
+
+def test_one_partition_of_several_serves_the_scans_that_need_no_other(place: Place) -> None:
+    """Those are the scans of one key, of one tag, and of an engine."""
+    program = """
+        kv, has_tags = madkv.Client(server_addrs=sys.argv[1]), sys.argv[2] == "on"
+        kv.put("pear", "ripe")
+        assert kv.scan("pear", "pear") == [(b"pear", b"ripe")]
+        madkv.Client(sys.argv[3]).put_many({f"{{pear}}/{number}": "v" for number in range(20)})
+        for tag in ("pear", "apple"):
+            with contextlib.nullcontext() if has_tags and tag == "pear" else raises(madkv.Error, "of several"):
+                assert kv.count(prefix=f"{{{tag}}}/") == 20
+        with raises(madkv.Error, "of several"):
+            kv.scan("apple", "apple")
+        """
+    need_redis()
+    for tags in ("off", "on"):
+        with place.cluster(1, 2, 1, manager_args=["--key_tags", tags]) as cluster:
+            server = cluster.topology.address("s0.0")
+            holds(program, server, tags, cluster.manager_addrs)
+            with madkv_redis(place, "--server_addrs", server, "--engine", "pear", *STEADY) as port, \
+                    Speaker(port) as speaker:
+                require(speaker.call("LPUSH", "list", "a") == 1, "the engine does not serve")

@@ -65,6 +65,13 @@ uint64_t wire_slots_hash(const struct wire_slots *self, bool tags)
     return hash == 0 ? 1 : hash;
 }
 
+uint64_t wire_slots_hash_of_all(void)
+{
+    struct wire_slots all;
+    memset(all.bits, UINT8_MAX, sizeof all.bits);
+    return wire_slots_hash(&all, false);
+}
+
 void wire_slots_write(const struct wire_slots *self, struct wire_writer *out)
 {
     wire_write_bin(out, span_of(self->bits, sizeof self->bits));

@@ -49,6 +49,8 @@ bool wire_slots_cover(const struct wire_slots *self, const struct wire_slots *ot
 /* Returns a hash, never 0, that identifies the keys in the set: it covers the slots and the rule
  * for tags. */
 uint64_t wire_slots_hash(const struct wire_slots *self, bool tags);
+/* That hash of the set of all slots. */
+uint64_t wire_slots_hash_of_all(void);
 
 /* A set is one value. Anything else makes the reader bad, and leaves *self empty. */
 void wire_slots_write(const struct wire_slots *self, struct wire_writer *out);

@@ -39,7 +39,8 @@
  *     shape before it fails an ask for a partition that it does not know. Movers and conductors
  *     rely on both.
  *   - names in each SCAN, and in each WATCH of a prefix, the share that it expects of the
- *     partition: `share` is wire_slots_hash of it. A partition with another share refuses. 0, as
+ *     partition: `share` is wire_slots_hash of it. A partition with another share refuses,
+ *     unless a SCAN expects all slots and stays within one key or tag of that partition. 0, as
  *     older clients ask, means the founded share, and a later partition always refuses it: send 0
  *     only while the cluster has never had another number of partitions. WIRE_SHARE_ANY is for a
  *     client without a table. After a refusal a scan drops the pages that it has not merged, and
