@@ -168,15 +168,18 @@ def test_report_prints_what_the_runs_observed_and_wants_the_course_s_crashes(pla
 
 
 def test_observer_tells_crashes_from_pauses(_place):
-    """s0.0 leads and is restarted, s0.1 pauses, s0.2 stays dead, and s0.3 never ran."""
-    def status(*pids):
+    """s0.0 leads and is restarted, s0.1 pauses, s0.2 stays dead, and s0.3 never ran. In the end the others restart
+    with the same process ids."""
+    def status(*pids, uptime_ms=9):
         return {"groups": [{"group": "s0", "replicas": [
             {"node": f"s0.{index}", "addr": "a:1", "up": bool(pid), "pid": pid,
+             "figures": {"process.uptime_ms": uptime_ms},
              "role": "leader" if pid == 1 else "follower"} for index, pid in enumerate(pids)]}]}
     seen = observer.Observer("", first := status(1, 2, 3, None))
     require(observer.topology(first).endswith("4 replicas, on 1 host; down at the start: s0.3"), "another topology")
     for later, told in ((first, "none"), (None, "not known"), (status(4, None, 3, None), "s0.0 (leader), s0.1"),
-                        (status(4, 2, None, None), "s0.0 (leader), s0.2")):
+                        (status(4, 2, None, None), "s0.0 (leader), s0.2"),
+                        (status(4, 2, None, None, uptime_ms=1), "s0.0 (leader), s0.1, s0.2, s0.0")):
         seen.take(later)
         require(seen.crashes() == f"Crashes: {told}", seen.crashes())
 

@@ -36,6 +36,8 @@ class Process:
     """One process of a node, as it was last seen."""
 
     node: str
+    pid: int | None
+    uptime_ms: int = 0
     leads: bool = False
     is_gone: bool = False
 
@@ -46,7 +48,7 @@ class Observer:
 
     def __init__(self, managers: str, first: Status | None) -> None:
         self._managers = managers
-        self._processes: dict[tuple[str, int | None], Process] = {}   # by node and process id
+        self._processes: list[Process] = []
         self._sees_servers = False
         self.take(first)
         self._saw_start = self._sees_servers
@@ -56,13 +58,22 @@ class Observer:
         nodes = local.nodes_in(status) if status else {}
         self._sees_servers = any(name.startswith("s") for name in nodes)
         for name, node in nodes.items():
-            for process in self._processes.values():
+            for process in self._processes:
                 process.is_gone |= process.node == name
             if node["up"]:
-                process = self._processes.setdefault((name, node["pid"]), Process(name))
+                process = self._process_of(name, node)
                 process.is_gone = False
                 if node["role"]:   # a busy node may leave it out
                     process.leads = node["role"] == "leader"
+
+    def _process_of(self, name: str, node: dict[str, Any]) -> Process:
+        """In a container each new process has the same id, so only its uptime tells it from the last one."""
+        process = next((process for process in reversed(self._processes) if process.node == name), None)
+        uptime_ms = node["figures"].get("process.uptime_ms", process.uptime_ms if process else 0)
+        if process is None or process.pid != node["pid"] or uptime_ms < process.uptime_ms:
+            self._processes.append(process := Process(name, node["pid"]))
+        process.uptime_ms = uptime_ms
+        return process
 
     def look(self) -> None:
         self.take(local.read_status(self._managers))
@@ -86,5 +97,5 @@ class Observer:
 
     def crashes(self) -> str:
         """Returns the log's line on the processes that have crashed."""
-        gone = [process.node + " (leader)" * process.leads for process in self._processes.values() if process.is_gone]
+        gone = [process.node + " (leader)" * process.leads for process in self._processes if process.is_gone]
         return "Crashes: " + (", ".join(gone) or ("none" if self._saw_start and self._sees_servers else UNKNOWN))
