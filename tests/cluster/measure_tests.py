@@ -139,7 +139,7 @@ def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(p
             is_written = tool.publish(tool.Run(5, 3, {}, place.directory, measures), "stores")
         require(said.getvalue().count("\n") == (not is_written), said.getvalue())
         return said.getvalue() or read(place.path(tool.FRONT_PAGE))
-    require("both rates stayed within the spread" in publish(0.15, 1200), "noise is a headline")
+    require("vary too much to show what" in publish(0.15, 1200), "noise is a headline")
     page = publish(0.15, 600)
     require("they answered 600 reads or 600 updates" in page, page)
     require("spread of 56.0 %" in publish(0.56, 600), "not refused")

@@ -107,8 +107,8 @@ def encryption(stores: Results) -> str:
     rates = [f"{rounded(keyed[point]['tput'])} {WORKLOADS[point[0]]}" for point in ("c100", "w100")
              if differ(plain[point], keyed[point], stores)]
     if not rates:
-        return "With encryption both rates stayed within the spread."
-    rest = "; the other rate stayed within the spread" if len(rates) == 1 else ""
+        return "They vary too much to show what encryption costs."
+    rest = "; the other rate varies too much to show a cost" if len(rates) == 1 else ""
     return f"With encryption they answered {' or '.join(rates)}{rest}."
 
 
