@@ -149,6 +149,7 @@ def test_released_cluster_gets_a_prefix_after_its_upgrade(place):
         load.wait(20)
         keys("add", directory, "writer", "write", "--prefix", "a/").succeeded()
         wait_until("shut out", lambda: "does not list the key" in call(cluster, writer, "get", "b").stderr)
+        keys("remove", directory, "writer").succeeded()  # or `status` soon says that old and new nodes' lists differ
         for name in cluster.names:
             wait_until("refused", lambda name=name: f"{name} is of a version that knows no prefixes" in
                        add_billing(directory, "--manager_addrs", cluster.manager_addrs).stderr)
