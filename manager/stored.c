@@ -27,8 +27,8 @@ static bool is_described(const struct founding *flags, const struct wire_shape *
     return shape->map.cluster != 0 && founding_fits(flags, shape);
 }
 
-/* Returns the managers named by the first peer that names any. Returns none if a peer was started
- * with the same flags. */
+/* Returns the managers named by the first peer that has other flags and names any. A peer with the
+ * same flags proves nothing, since it may be as new as this manager. */
 static struct wire_seats ask_peers(const struct node *node, uint64_t hash)
 {
     struct wire_seats managers = {0};
@@ -37,10 +37,8 @@ static struct wire_seats ask_peers(const struct node *node, uint64_t hash)
         struct wire_writer figures = {0};
         struct wire_sender there;
         if (peer == node->replica || !client_who_is(address, ANSWER_MS, &there) ||
-            there.group != WIRE_GROUP_MANAGERS)
+            there.group != WIRE_GROUP_MANAGERS || there.cluster == hash)
             continue;
-        if (there.cluster == hash)
-            break;
         if (client_status(address, ANSWER_MS, &figures) == WIRE_OK)
             managers = wire_topology_managers(wire_writer_span(&figures));
         wire_writer_free(&figures);
@@ -167,10 +165,10 @@ bool stored_look_again(void)
     struct wire_seats named = ask_peers(stored.node, founding_hash(stored.flags));
     ask_for_shape(stored.flags, &named, &shape);
     struct founding found = {0};
-    if (shape.managers.version != 0)
+    if (shape.map.cluster != 0)
         found = founding_of(&shape, stored.flags->managers);
     if (found.managers != 0 && founding_hash(&found) != founding_hash(stored.flags)) {
-        wire_say("the managers have changed since the founding; starting again to join them");
+        wire_say("the cluster has changed since its first start; starting again to join it");
         process_ask_to_start_again();
     }
     wire_map_free(&found.map);

@@ -136,6 +136,22 @@ def test_idle_servers_hear_of_a_resize_and_managers_take_flags_that_name_it(plac
         wait_until("voting", lambda: "votes again" in cluster.log("m.1"))
 
 
+def test_empty_managers_that_start_before_their_peers_join_a_resized_cluster(place: Place) -> None:
+    """Their flags name today's servers, so at first they agree only with each other."""
+    empty, others = ("m.0", "m.1"), ("m.2", "m.3", "m.4")
+    with place.cluster(5, 1, 1, protocol=local.MULTIPAXOS, strangers=True) as cluster:
+        resize(cluster, 3)
+        today = ",".join(map(cluster.topology.address, cluster.servers))
+        kill(cluster, *others)
+        for name in empty:
+            wipe(cluster, name)
+            cluster.set_flags(name, flags_of(cluster, name, server_rf=3, server_addrs=today))
+        restart(cluster, *empty)
+        wait_until("started", lambda: all(cluster.log(name).count("listening on") == 2 for name in empty))
+        restart(cluster, *others)
+        wait_until("voting", lambda: all("votes again" in cluster.log(name) for name in empty))
+
+
 def test_stored_flags_keep_keys_and_switches_until_a_whole_command_line_drops_them(place: Place) -> None:
     """Single flags are added to them. The keys were named by a relative path."""
     keys = make_keys(place)
