@@ -83,9 +83,9 @@ class Container:
         self._space = f"{spec.hostname}.{next(runtime.numbers)}"
         self.address = runtime.net.add(self._space)
         self._log = runtime.place.path(f"logs/{self._space}.log")
-        with open(self._log, "wb") as log:
+        with open(self._log, "wb") as log:  # Linux shares processors by session, and real containers each get a share
             self.process = local.start_with_parent(self._inside(spec.command), stdin=subprocess.DEVNULL, stdout=log,
-                                                   stderr=log)
+                                                   stderr=log, start_new_session=True)
         runtime.callback(self.stop, signal.SIGKILL)
         runtime.publish(spec.dns_name, self.address)
 
