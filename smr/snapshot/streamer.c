@@ -26,6 +26,7 @@ struct streamer {
     void *view;                  /* of it; NULL: nobody is served */
     struct buf *image;           /* in the view */
     struct buf *backup_image;    /* what a backup gets in its place; NULL: the same */
+    bool backup_reads;           /* that backup has not got its last piece yet */
     wire_slot snapshot;          /* of the view */
     uint64_t pairs;              /* in it */
     wire_replica to;             /* which peer is served; WIRE_NO_REPLICA: a backup, through the own API */
@@ -54,6 +55,7 @@ static void close_view(struct streamer *self)
     self->view = NULL;
     buf_unref(&self->image);
     buf_unref(&self->backup_image);
+    self->backup_reads = false;
 }
 
 /* The released versions of madkv-admin refuse an image that names a feature which they lack. But a backup applies no
@@ -82,6 +84,12 @@ static struct buf *image_for_backups(const struct streamer *self, struct smr_ima
 static bool is_of_backup(const struct wire_message *ask)
 {
     return ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.from == ask->snapshot_ask.snapshot;
+}
+
+/* Returns true if the view was opened for the backup that asks. */
+static bool is_own_backup(const struct streamer *self, const struct wire_message *ask)
+{
+    return self->backup_image != NULL && is_of_backup(ask) && ask->snapshot_ask.snapshot == self->snapshot;
 }
 
 /* The newest state there is. self->snapshot 0: there is none. */
@@ -168,7 +176,7 @@ static bool fill_pairs(struct streamer *self, wire_time now, struct span after)
 static bool fill_image(struct streamer *self, const struct wire_message *ask)
 {
     uint64_t place = ask->snapshot_ask.place;
-    struct span image = buf_span(self->backup_image != NULL && is_of_backup(ask) ? self->backup_image : self->image);
+    struct span image = buf_span(is_own_backup(self, ask) ? self->backup_image : self->image);
     size_t from = place < image.size ? (size_t)place : image.size;
     size_t left = image.size - from;
     size_t size = left < self->piece_bytes ? left : self->piece_bytes;
@@ -196,12 +204,18 @@ static void say_sent(const struct streamer *self, struct smr_out *out)
 }
 
 /* Keeps other readers out for a while. A majority may wait for one of them, and this reader may be dead or deaf. So a repeated
- * question earns no time. A new one protects the view for about as long as the reader has worked on it. */
+ * question earns no time. A new one protects the view for about as long as the reader has worked on it. A backup
+ * has the view to itself, but only up to its last piece: the next backup may follow at once. */
 static void reserve(struct streamer *self, wire_time now, const struct wire_message *ask, const struct wire_snapshot_body *piece)
 {
     uint64_t *last = &self->last_piece[ask->sender.replica];
     wire_time worked = piece->last && piece->image ? 0 : now - self->opened;
-    if (is_of_backup(ask) || self->backup_image != NULL) {
+    if (is_own_backup(self, ask))
+        self->backup_reads = piece->image || !piece->last;
+    if (is_own_backup(self, ask) && !self->backup_reads) {
+        self->busy_until = now;
+        self->kept_until = now + KEPT_FOR;
+    } else if (is_of_backup(ask) || self->backup_reads) {
         self->busy_until = self->kept_until = self->idle_at;
     } else if (piece->checksum != *last) {
         self->busy_until = now + BUSY_FOR;
@@ -262,10 +276,12 @@ static void ask_for_newer(struct streamer *self, wire_time now, wire_slot from, 
     self->save_asked_at = now;
 }
 
-/* Returns true if a replica can read the view that was opened for another one. */
+/* Returns true if the asker can read the view that another reader has used last. */
 static bool can_share(const struct streamer *self, const struct wire_message *m)
 {
-    return self->view != NULL && self->backup_image == NULL && !is_of_backup(m) && self->snapshot >= m->snapshot_ask.from;
+    if (is_of_backup(m))
+        return is_own_backup(self, m);
+    return self->view != NULL && !self->backup_reads && self->snapshot >= m->snapshot_ask.from;
 }
 
 /* A reader that has begun this snapshot always goes on. */
@@ -325,7 +341,7 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     if (now >= self->look_at)
         look_for_room(self, now);
     bool withholds = self->doubt == WIRE_DOUBT_DIVERGED;
-    if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m) && self->backup_image == NULL)
+    if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m) && !self->backup_reads)
         note_reader_without_room(self, now);
     if (withholds || spares_room(self, now) || is_busy(self, now, m)) {
         deny(self, m, !withholds, out);

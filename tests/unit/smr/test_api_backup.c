@@ -107,20 +107,26 @@ TEST(test_streamer_sends_a_backup_the_snapshot_that_peers_get)
     smr_memory_base_free(&base);
 }
 
-/* A backup, a guest and a peer ask for the image of a paused group. */
-TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
+static struct stand *streamer_of_paused_group(struct smr_base *base)
 {
     struct smr_config config = stand_config(3);
-    struct smr_base base = smr_memory_base_new();
-    struct smr_machine machine = {.ops = &snapshot_machine_ops, .base = &base};
+    struct smr_machine machine = {.ops = &snapshot_machine_ops, .base = base};
     struct smr_image image = {
         .applied = SLOT, .features = WIRE_FEATURES_KNOWN, .pause.id = 9, .preferred = 2};
     struct wire_writer bytes = {0};
     smr_image_encode(&image, &bytes);
-    base.ops->begin(base.self);
-    ck_assert_int_eq(base.ops->commit(base.self, wire_writer_span(&bytes)), WIRE_OK);
-    struct stand *streamer =
-        stand_new(&config, smr_streamer_new(&config, machine), (struct smr_log){0});
+    base->ops->begin(base->self);
+    ck_assert_int_eq(base->ops->commit(base->self, wire_writer_span(&bytes)), WIRE_OK);
+    wire_writer_free(&bytes);
+    return stand_new(&config, smr_streamer_new(&config, machine), (struct smr_log){0});
+}
+
+/* A backup, a guest and a peer ask for the image of a paused group. */
+TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct stand *streamer = streamer_of_paused_group(&base);
+    struct smr_image image;
     struct wire_snapshot_ask_body body = {
         .from = _i == 1 ? SLOT - 1 : SLOT, .snapshot = SLOT, .image = true};
     stand_feed(streamer,
@@ -133,5 +139,25 @@ TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
     ck_assert_uint_eq(image.preferred, _i == 0 ? 0 : 2);
     stand_free(streamer);
     smr_memory_base_free(&base);
-    wire_writer_free(&bytes);
+}
+
+/* Otherwise frequent backups keep a peer out for ever. The backup asks for the image and the pairs,
+ * and then for the pairs again, as if it had lost them. */
+TEST(test_peer_is_served_as_soon_as_a_backup_has_its_last_piece)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct stand *streamer = streamer_of_paused_group(&base);
+    for (int turn = 0; turn < 3; turn++) {
+        struct wire_snapshot_ask_body body = {.from = SLOT, .snapshot = SLOT, .image = turn == 0};
+        stand_forget(streamer);
+        stand_feed(streamer,
+                   FROM(API, 0, SNAPSHOT_ASK, .snapshot_ask = body, .payload = no_bytes()));
+        ck_assert_uint_eq(stand_count(streamer, WIRE_MESSAGE_SNAPSHOT), 1);
+        stand_forget(streamer);
+        stand_feed(streamer, FROM(LEARNER, 1, SNAPSHOT_ASK, .snapshot_ask = {.from = 1},
+                                  .payload = no_bytes()));
+        ck_assert_uint_eq(stand_count(streamer, WIRE_MESSAGE_SNAPSHOT), turn > 0);
+    }
+    stand_free(streamer);
+    smr_memory_base_free(&base);
 }
