@@ -8,6 +8,8 @@ import re
 import subprocess
 import time
 
+import pytest
+
 from checkpoint_tests import RECORDS, SMALL, STEADY, volume
 from harness import EXIT_USAGE, IS_NIGHTLY, nobody, run, say
 from nodes import come_back, flags_of, wait_end, wipe
@@ -97,6 +99,7 @@ def test_death_around_checkpoints_and_cuts_loses_no_answered_write(place):
     say(f"died at {', '.join(chosen)}")
 
 
+@pytest.mark.alone  # the replica must fetch faster than the load writes
 def test_death_amid_a_snapshot_loses_no_answered_write(place):
     """Of a replica that lost its disk, when the others have cut what it would need."""
     victim = "s0.2"
