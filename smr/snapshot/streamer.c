@@ -60,10 +60,14 @@ static void close_view(struct streamer *self)
 
 /* The released versions of madkv-admin refuse an image that names a feature which they lack. But a backup applies no
  * command, and the machine's part shows by itself whether they can read it. So a backup gets an image that names only the
- * features of commit c9a539e. A replica must never get that image: it would apply later commands in another way. */
-static struct buf *image_for_backups(const struct streamer *self, struct smr_image image)
+ * features of commit c9a539e. A replica must never get that image: it would apply later commands in another way.
+ * Returns NULL if the view is of no pause. */
+static struct buf *image_for_backups(const struct streamer *self)
 {
     struct wire_writer bytes = {0}, part = {0};
+    struct smr_image image = {0};
+    if (smr_image_decode(buf_span(self->image), &image) != WIRE_OK || image.pause.id == 0)
+        return NULL;
     if (self->machine->for_backups != NULL) {
         self->machine->for_backups(image.part, &part);
         image.part = wire_writer_span(&part);
@@ -86,14 +90,14 @@ static bool is_of_backup(const struct wire_message *ask)
     return ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.from == ask->snapshot_ask.snapshot;
 }
 
-/* Returns true if the view was opened for the backup that asks. */
+/* Returns true if the backup that asks has begun to read this view. */
 static bool is_own_backup(const struct streamer *self, const struct wire_message *ask)
 {
     return self->backup_image != NULL && is_of_backup(ask) && ask->snapshot_ask.snapshot == self->snapshot;
 }
 
 /* The newest state there is. self->snapshot 0: there is none. */
-static void open_view(struct streamer *self, wire_time now, wire_replica to, bool is_backup)
+static void open_view(struct streamer *self, wire_time now, wire_replica to)
 {
     struct smr_image image = {0};
     close_view(self);
@@ -106,8 +110,6 @@ static void open_view(struct streamer *self, wire_time now, wire_replica to, boo
         close_view(self);
         return;
     }
-    if (is_backup && image.pause.id != 0)
-        self->backup_image = image_for_backups(self, image);
     self->snapshot = image.applied;
     self->pairs = self->base->ops->view_pairs(self->view);
     smr_sum_begin(&self->sum);
@@ -214,7 +216,7 @@ static void reserve(struct streamer *self, wire_time now, const struct wire_mess
         self->backup_reads = piece->image || !piece->last;
     if (is_own_backup(self, ask) && !self->backup_reads) {
         self->busy_until = now;
-        self->kept_until = now + KEPT_FOR;
+        self->kept_until = self->idle_at;
     } else if (is_of_backup(ask) || self->backup_reads) {
         self->busy_until = self->kept_until = self->idle_at;
     } else if (piece->checksum != *last) {
@@ -350,7 +352,7 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
     bool was_open = goes_on(self, m) || (can_share(self, m) && (now < self->kept_until || ask->snapshot == self->snapshot));
     if (!was_open)
-        open_view(self, now, reader_of(m), is_of_backup(m));
+        open_view(self, now, reader_of(m));
     if (self->view == NULL || self->snapshot < ask->from || (ask->snapshot != 0 && ask->snapshot != self->snapshot)) {
         deny(self, m, false, out);
         if (self->snapshot < ask->from)
@@ -360,6 +362,8 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
         return;
     }
     self->to = reader_of(m);
+    if (is_of_backup(m) && self->backup_image == NULL) /* a guest may have opened the view */
+        self->backup_image = image_for_backups(self);
     if (!was_open)
         say_begun(self, out);
     send_piece(self, now, m, out);

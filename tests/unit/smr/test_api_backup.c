@@ -127,6 +127,11 @@ TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
     struct smr_base base = smr_memory_base_new();
     struct stand *streamer = streamer_of_paused_group(&base);
     struct smr_image image;
+    if (_i == 0) { /* a guest has opened the view */
+        stand_feed(streamer,
+                   FROM(API, 0, SNAPSHOT_ASK, .snapshot_ask = {.from = 1}, .payload = no_bytes()));
+        stand_forget(streamer);
+    }
     struct wire_snapshot_ask_body body = {
         .from = _i == 1 ? SLOT - 1 : SLOT, .snapshot = SLOT, .image = true};
     stand_feed(streamer,
