@@ -66,9 +66,8 @@ static void ask_for_shape(const struct founding *flags, const struct wire_seats 
 struct wire_shape stored_resolve_flags(const struct node *node, struct founding *flags)
 {
     struct wire_topology topology = {0};
-    if (node->backer_path == NULL)
-        return topology.shape;
-    topology_file_read(node->backer_path, &topology); /* stored_begin says what is wrong with it */
+    if (node->backer_path != NULL) /* stored_begin says what is wrong with the file */
+        topology_file_read(node->backer_path, &topology);
     bool has_size =
         topology.shape.managers.version != 0 || topology.manager_count == flags->managers;
     if (!has_size || !is_described(flags, &topology.shape)) {
