@@ -30,6 +30,7 @@ LAST_WORDS = 6  # lines of each log that a failure shows
 MARKED = {
     "alone": """handover_tests test_stalled_disk_of_a_follower_holds_nobody_up
         test_member_of_a_chain_that_is_ended_is_hardly_missed
+        test_stop_is_answered_within_ten_seconds_by_ten_clients_of_nobody
         test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender
         test_sigterm_ends_every_program_under_load test_stalled_disk_of_the_leader_moves_the_leadership""",
     "course": "bench_tests fuzz_tests benchmark_tests report_tests ycsb_tests course_tests service_tests",

@@ -3,6 +3,7 @@
 Everything here goes through `just`, from the root of the tree, as those programs do.
 """
 
+import fcntl
 import json
 import os
 import random
@@ -120,6 +121,14 @@ def test_stop_is_answered_within_ten_seconds_by_ten_clients_of_nobody(place):
     for pipe in pipes:
         pipe.kill()
     require_gone(mark)
+
+
+def test_recipe_does_not_wait_while_another_one_checks_the_build(_place):
+    """Otherwise the last of a driver's clients spends its ten seconds in a queue."""
+    execute([f"{local.ROOT}/tools/build", "programs"]).succeeded()
+    with open(os.path.join(local.ROOT, ".build", "rel.lock"), "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_SH)
+        require(recipes.run("p3::client", NOBODY, stdin="STOP\n").succeeded() == "STOP\n", "STOP was not answered STOP")
 
 
 # -- the projects by their recipes
