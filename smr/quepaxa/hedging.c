@@ -22,12 +22,13 @@ enum { UNREST_MAX = 5 };         /* times that the grace is doubled */
 
 /* --- probes ----------------------------------------------------------------------------------- */
 
-void hedging_suspect(struct quepaxa *self)
+void hedging_suspect(struct quepaxa *self, bool follows_timeout)
 {
     if (self->probe.barrier != 0 || self->bid_slots > 0)
         return;
     self->probe.barrier = self->barrier.number + 1;
-    self->probe.has_own_answer = false;
+    self->probe.follows_timeout = follows_timeout;
+    self->probe.has_own_answer = self->probe.has_leaders_answer = false;
     self->probe.misses_leader = self->probe.peer_hears_leader = false;
 }
 
@@ -79,7 +80,7 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
         reads_drop(base, out);
         hedging_refuse(self, out);
     } else {
-        hedging_suspect(self);
+        hedging_suspect(self, false);
     }
 }
 
@@ -91,6 +92,7 @@ void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, str
     bool is_fresh = self->probe.barrier != 0 && said->number >= self->probe.barrier &&
                     said->number <= self->barrier.number;
     bool leads = !ballot_is_none(said->leads) && !ballot_less(said->leads, self->leader);
+    self->probe.has_leaders_answer |= is_fresh && m->sender.replica == self->leader.replica;
     if (m->sender.replica == own) {
         self->probe.commit = (wire_time)said->commit;
         self->probe.has_own_answer |= is_fresh;
@@ -125,12 +127,18 @@ static wire_time least_grace(const struct quepaxa *self, wire_time now)
 }
 
 /* The leader gets more time where the quorum was slow, too, and where its recorder may be in a long
- * commit. Followers take turns, since competing bids rarely win enough slots in a row. */
+ * commit. Followers take turns, since competing bids rarely win enough slots in a row.
+ *
+ * After an election timeout the leader is late at any distance. Long turns would then only let the
+ * followers' random timeouts run into each other. */
 void hedging_note_quorum(struct quepaxa *self, wire_time now)
 {
     struct probe *probe = &self->probe;
     wire_time slowness = wire_time_min(now - self->barrier.began + probe->commit, SLOWNESS_MAX);
     wire_time grace = least_grace(self, now) + 2 * slowness;
+    const struct smr_timing *timing = &self->base.timing;
+    if (probe->follows_timeout) /* the least grace has one round trip, and so has the slowness */
+        grace -= timing->far + 2 * wire_time_min(slowness, timing->far);
     if (probe->barrier != 0 && probe->barrier <= self->barrier.number &&
         probe->deadline == WIRE_NEVER)
         probe->deadline = now + grace * rank(&self->base);
@@ -177,13 +185,14 @@ void hedging_bid(struct quepaxa *self)
 }
 
 /* Returns true if the winner of that slot is proposing now. A leader that has died may have left a
- * window of proposals which the bid's barrier did not find. */
+ * window of proposals which the bid's barrier did not find. One that has answered the probe is a
+ * follower like any other. */
 static bool is_rival(const struct quepaxa *self, wire_slot slot, wire_replica winner)
 {
     struct wire_ballot leader = self->base.leader;
     if (winner == WIRE_NO_REPLICA || winner == self->base.self.replica)
         return false;
-    if (ballot_is_none(leader) || winner != leader.replica)
+    if (ballot_is_none(leader) || winner != leader.replica || self->probe.has_leaders_answer)
         return slot > self->bid_after;
     return self->bid_slots > 0 && slot > self->bid_after + WIRE_QUEPAXA_SLOTS;
 }
@@ -257,6 +266,6 @@ void hedging_watch_leader(struct quepaxa *self, wire_time now, struct smr_out *o
     self->leader = base->leader;
     if (!self->leads && evidence_holds(base, now) && !ballot_equal(self->probe.dead, base->dead)) {
         self->probe.dead = base->dead;
-        hedging_suspect(self);
+        hedging_suspect(self, false);
     }
 }

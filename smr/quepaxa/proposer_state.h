@@ -37,6 +37,8 @@ struct barrier {
 struct probe {
     uint64_t barrier;        /* number of the first one that counts; 0: there is no question */
     wire_time deadline;      /* the grace ends; WIRE_NEVER: it has not begun */
+    bool follows_timeout;    /* an election timeout has begun it, not a client or a dead process */
+    bool has_leaders_answer; /* the last leader's recorder has answered */
     bool has_own_answer;     /* the own recorder has answered */
     bool misses_leader;      /* it has heard no heartbeat lately, ... */
     bool peer_hears_leader;  /* ... and whether another recorder has */
@@ -147,7 +149,7 @@ void barrier_set_opening(struct quepaxa *self, wire_slot first);
 void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire_message *m,
                           struct smr_out *out);
 /* Begins a probe, unless one or a bid is under way. */
-void hedging_suspect(struct quepaxa *self);
+void hedging_suspect(struct quepaxa *self, bool follows_timeout);
 /* Asks all recorders whether they hear the leader, and takes an answer. */
 void hedging_ask_about_leader(struct quepaxa *self, struct smr_out *out);
 void hedging_note_asked(struct quepaxa *self, const struct wire_message *m);

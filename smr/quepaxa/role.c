@@ -59,7 +59,7 @@ static void ask(struct proposer *base, wire_replica to, struct smr_out *out)
 static void campaign(struct proposer *base, wire_time now, struct smr_out *out)
 {
     proposer_become_following(base, now, out);
-    hedging_suspect((struct quepaxa *)base);
+    hedging_suspect((struct quepaxa *)base, !evidence_holds(base, now));
 }
 
 /* Further replies may wait behind one that carries a batch. */

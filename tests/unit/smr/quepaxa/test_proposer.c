@@ -17,6 +17,7 @@ static struct done {
     wire_slot decided;                    /* the highest slot that it has told anybody of */
     uint64_t barrier;                     /* number of the newest */
     struct wire_read_at_body read;        /* the newest that went to the applier */
+    struct wire_ballot campaign;          /* of the newest ASK */
     unsigned refusals;
     bool leads;
     uint32_t stamp;   /* of the configuration that the recorders answer in */
@@ -34,6 +35,8 @@ static void note(const struct wire_message *m)
         done.decided = m->chosen.slot;
     } else if (m->type == WIRE_MESSAGE_BARRIER) {
         done.barrier = m->barrier.number;
+    } else if (m->type == WIRE_MESSAGE_ASK) {
+        done.campaign = m->ask.ballot;
     } else if (m->type == WIRE_MESSAGE_READ_AT) {
         done.read = m->read_at;
     } else if (m->type == WIRE_MESSAGE_LEADERSHIP) {
@@ -63,15 +66,19 @@ static void pass(wire_time time)
 }
 
 /* That replica follows replica 2. */
-static void setup_as(wire_replica own)
+static void setup_with(wire_replica own, struct smr_config config)
 {
-    struct smr_config config = stand_config(3);
     config.self.replica = own;
     config.protocol = WIRE_PROTOCOL_QUEPAXA;
     config.is_elastic = true;
     done = (struct done){0};
     stand = stand_new(&config, smr_quepaxa_proposer_new(&config), (struct smr_log){0});
     feed(FROM(ACCEPTOR, own, HEARD, .heard = {.leader = BALLOT(1, 2), .fit = true}));
+}
+
+static void setup_as(wire_replica own)
+{
+    setup_with(own, stand_config(3));
 }
 
 static void setup(void)
@@ -549,6 +556,38 @@ TEST(test_bid_takes_the_old_leader_for_a_rival_only_beyond_its_window)
     ck_assert_uint_eq(done.refusals, 0);
     decide(W + 1, "restarted");
     ck_assert_uint_eq(done.refusals, 1);
+}
+
+/* Otherwise each of the two bids may end the other's run until both have used up their slots. */
+TEST(test_old_leader_that_has_answered_the_probe_is_a_rival_at_once)
+{
+    teardown();
+    setup_as(2);
+    feed(FROM(ACCEPTOR, 2, HEARD, .heard = {.leader = BALLOT(2, 1), .fit = true}));
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier(2, (struct wire_highest_body){0});
+    answer_barrier(1, (struct wire_highest_body){0});
+    while (done.batches[1] == NULL)
+        pass(WIRE_MS);
+    decide(1, "restarted");
+    ck_assert_uint_eq(done.refusals, 1);
+}
+
+TEST(test_distance_does_not_lengthen_the_grace_after_an_election_timeout)
+{
+    struct smr_config config = stand_config(3);
+    config.timing = smr_timing_far(100 * WIRE_MS);
+    teardown();
+    setup_with(0, config);
+    while (ballot_is_none(done.campaign))
+        pass(WIRE_MS);
+    for (wire_replica i = 0; i < 2; i++)
+        feed(FROM(ACCEPTOR, i, ASKED, .asked = {.ballot = done.campaign}));
+    ck_assert_uint_ne(done.barrier, 0);
+    pass(config.timing.far);
+    answer_barrier_without_leader();
+    pass(smr_timing_default().grace);
+    ck_assert_ptr_nonnull(done.batches[1]);
 }
 
 TEST(test_follower_stands_back_for_a_bid_that_begins_during_its_grace)
