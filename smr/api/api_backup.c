@@ -31,7 +31,9 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
     if (!is_served(self, &m->client) && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
         smr_audit_order(&self->audit, now, &m->client, span_text("reads all data of this replica"),
                         out);
-    self->reader = (struct reader){.client = m->client, .until = now + SILENCE};
+    self->reader = (struct reader){.client = m->client,
+                                   .until = now + SILENCE,
+                                   .is_backup = m->snapshot_ask.from == m->snapshot_ask.snapshot};
     struct wire_message *n =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER);
     n->snapshot_ask = m->snapshot_ask;
@@ -51,7 +53,9 @@ void api_pass_snapshot(struct api *self, const struct wire_message *m, struct sm
         return;
     }
     n->snapshot = m->snapshot;
-    if (m->snapshot.image && m->snapshot.last)
-        self->reader.until = 0; /* that was the last piece */
+    /* The image is a guest's last part, but a backup's first. The silence after a backup is the
+     * peers' turn at the streamer. */
+    if (m->snapshot.image && m->snapshot.last && !self->reader.is_backup)
+        self->reader.until = 0;
     n->payload = buf_ref(m->payload);
 }

@@ -119,6 +119,7 @@ struct order {
 struct reader {
     struct wire_client client; /* the connection; size 0: there was none yet */
     wire_time until;           /* no other client is served before this time */
+    bool is_backup;            /* it is no guest, which fetches the state for a new disk */
 };
 
 /* The address of a connection whose calls a follower forwards. */

@@ -27,6 +27,7 @@ struct streamer {
     struct buf *image;           /* in the view */
     struct buf *backup_image;    /* what a backup gets in its place; NULL: the same */
     bool backup_reads;           /* that backup has not got its last piece yet */
+    bool hides_guest;            /* a guest of this view may ask as a backup does */
     wire_slot snapshot;          /* of the view */
     uint64_t pairs;              /* in it */
     wire_replica to;             /* which peer is served; WIRE_NO_REPLICA: a backup, through the own API */
@@ -55,7 +56,7 @@ static void close_view(struct streamer *self)
     self->view = NULL;
     buf_unref(&self->image);
     buf_unref(&self->backup_image);
-    self->backup_reads = false;
+    self->backup_reads = self->hides_guest = false;
 }
 
 /* The released versions of madkv-admin refuse an image that names a feature which they lack. But a backup applies no
@@ -94,6 +95,19 @@ static bool is_of_backup(const struct wire_message *ask)
 static bool is_own_backup(const struct streamer *self, const struct wire_message *ask)
 {
     return self->backup_image != NULL && is_of_backup(ask) && ask->snapshot_ask.snapshot == self->snapshot;
+}
+
+/* The guests of commit 3015e02 and before do not lower their `from`. If it is the view's slot, only their first question
+ * tells them from a backup. Then all readers get the whole image. */
+static void choose_image(struct streamer *self, const struct wire_message *ask)
+{
+    if (ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.snapshot == 0 && ask->snapshot_ask.from == self->snapshot) {
+        self->hides_guest = true;
+        self->backup_reads = false;
+        buf_unref(&self->backup_image);
+    } else if (is_of_backup(ask) && self->backup_image == NULL && !self->hides_guest) {
+        self->backup_image = image_for_backups(self);
+    }
 }
 
 /* The newest state there is. self->snapshot 0: there is none. */
@@ -362,8 +376,7 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
         return;
     }
     self->to = reader_of(m);
-    if (is_of_backup(m) && self->backup_image == NULL) /* a guest may have opened the view */
-        self->backup_image = image_for_backups(self);
+    choose_image(self, m);
     if (!was_open)
         say_begun(self, out);
     send_piece(self, now, m, out);

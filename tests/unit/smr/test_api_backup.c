@@ -22,15 +22,21 @@ static void teardown(void)
     stand_free(api);
 }
 
-static void ask(const char *client, uint64_t cluster)
+/* A backup asks from slot 5, and a guest from a lower one. */
+static void ask_from(const char *client, uint64_t cluster, wire_slot from)
 {
     struct wire_message m = {.type = WIRE_MESSAGE_SNAPSHOT_ASK,
                              .sender = {.cluster = cluster, .role = WIRE_ROLE_CLIENT},
                              .client = {.size = 1},
-                             .snapshot_ask = {.from = 5, .snapshot = 5},
+                             .snapshot_ask = {.from = from, .snapshot = 5},
                              .payload = text_buf("key")};
     m.client.bytes[0] = (uint8_t)client[0];
     stand_feed(api, m);
+}
+
+static void ask(const char *client, uint64_t cluster)
+{
+    ask_from(client, cluster, 5);
 }
 
 static void answer(bool is_last)
@@ -68,9 +74,19 @@ TEST(test_new_disk_that_only_asks_for_an_offer_keeps_no_other_one_waiting)
     stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
 }
 
-TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
+TEST(test_no_reader_gets_between_the_image_and_the_pairs_of_a_backup)
 {
     ask("a", 7);
+    answer(true);
+    stand_forget(api);
+    ask_from("b", 7, 1);
+    ck_assert(
+        stand_sent(api, WIRE_MESSAGE_SNAPSHOT_DENIED, WIRE_ROLE_CLIENT, 0)->snapshot_denied.busy);
+}
+
+TEST(test_api_serves_one_reader_until_it_has_all_or_is_silent)
+{
+    ask_from("a", 7, 1);
     stand_forget(api);
     ask("b", 7);
     ck_assert(
@@ -142,6 +158,27 @@ TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
     ck_assert_int_eq(smr_image_decode(sent, &image), WIRE_OK);
     ck_assert_uint_eq(image.features, _i == 0 ? WIRE_FEATURES_FORMAT_4 : WIRE_FEATURES_KNOWN);
     ck_assert_uint_eq(image.preferred, _i == 0 ? 0 : 2);
+    stand_free(streamer);
+    smr_memory_base_free(&base);
+}
+
+/* It opens the view, or finds that of a backup. Only its first question differs from a backup's. */
+TEST_LOOP(test_old_guest_that_asks_from_the_slot_of_a_pause_gets_the_whole_image, 0, 2)
+{
+    const struct wire_snapshot_ask_body for_image = {.from = SLOT, .snapshot = SLOT, .image = true};
+    const struct wire_snapshot_ask_body asks[] = {
+        for_image, {.from = SLOT, .snapshot = SLOT}, {.from = SLOT}, for_image};
+    struct smr_base base = smr_memory_base_new();
+    struct stand *streamer = streamer_of_paused_group(&base);
+    struct smr_image image;
+    for (int i = _i == 0 ? 2 : 0; i < 4; i++) {
+        stand_forget(streamer);
+        stand_feed(streamer,
+                   FROM(API, 0, SNAPSHOT_ASK, .snapshot_ask = asks[i], .payload = no_bytes()));
+    }
+    struct span sent = buf_span(stand_find(streamer, WIRE_MESSAGE_SNAPSHOT)->payload);
+    ck_assert_int_eq(smr_image_decode(sent, &image), WIRE_OK);
+    ck_assert_uint_eq(image.features, WIRE_FEATURES_KNOWN);
     stand_free(streamer);
     smr_memory_base_free(&base);
 }
