@@ -175,6 +175,8 @@ static void take_waiting_writes(struct quepaxa *self)
 void hedging_bid(struct quepaxa *self)
 {
     assert(!self->leads);
+    if (self->probe.barrier == 0) /* as in a hand-over */
+        self->probe.has_leaders_answer = false;
     take_waiting_writes(self);
     self->base.counters.bids++;
     self->bid_slots = BID_SLOTS;
@@ -192,9 +194,10 @@ static bool is_rival(const struct quepaxa *self, wire_slot slot, wire_replica wi
     struct wire_ballot leader = self->base.leader;
     if (winner == WIRE_NO_REPLICA || winner == self->base.self.replica)
         return false;
-    if (ballot_is_none(leader) || winner != leader.replica || self->probe.has_leaders_answer)
+    if (ballot_is_none(leader) || winner != leader.replica)
         return slot > self->bid_after;
-    return self->bid_slots > 0 && slot > self->bid_after + WIRE_QUEPAXA_SLOTS;
+    wire_slot left = self->probe.has_leaders_answer ? 0 : WIRE_QUEPAXA_SLOTS;
+    return self->bid_slots > 0 && slot > self->bid_after + left;
 }
 
 /* Of competing bids only that of the lowest seat goes on, unless another one has won enough slots to

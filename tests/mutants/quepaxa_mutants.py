@@ -90,7 +90,7 @@ QUEPAXA_MUTANTS: list[tuple[str, ...]] = [("QuePaxa: " + name, *rest) for name, 
     # --- hedging --------------------------------------------------------------------------------------
     ("follower takes over from a leader that answers", HEDGING, "is_fresh && (leads || ", "is_fresh && (false || ",
      "unit-smr"),
-    ("restarted leader is no rival", HEDGING, " || self->probe.has_leaders_answer)", ")", "unit-smr"),
+    ("restarted leader is no rival", HEDGING, "self->probe.has_leaders_answer ?", "false ?", "unit-smr"),
     ("distant followers wait long after a timeout", HEDGING, "if (probe->follows_timeout)", "if (false)", "unit-smr"),
     ("call of a batch that lost is dropped", WINDOW, "    smr_calls_move(&calls, &self->base.submits);\n", "",
      "unit-smr"),

@@ -573,6 +573,17 @@ TEST(test_old_leader_that_has_answered_the_probe_is_a_rival_at_once)
     ck_assert_uint_eq(done.refusals, 1);
 }
 
+TEST(test_urgent_write_goes_on_after_it_lost_a_slot_to_a_leader_that_answers)
+{
+    teardown();
+    setup_as(2);
+    feed(FROM(ACCEPTOR, 2, HEARD, .heard = {.leader = BALLOT(2, 1), .fit = true}));
+    submit_urgent();
+    answer_barrier(1, (struct wire_highest_body){.leads = BALLOT(2, 1)});
+    decide(1, "leader's");
+    assert_asked(2, PHASE_0, 0, "own");
+}
+
 TEST(test_distance_does_not_lengthen_the_grace_after_an_election_timeout)
 {
     struct smr_config config = stand_config(3);
