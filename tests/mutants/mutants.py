@@ -875,7 +875,7 @@ MUTANTS = [
      "moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index", "moment->slot * WIRE_BATCH_COMMANDS_MAX"),
     ("versions read before the group uses them", "smr/api/api_requests.c",
      "WIRE_FEATURE_BACKUP : request->traits.needs;",
-     "WIRE_FEATURE_BACKUP : m->request.kind == WIRE_CALL_WRITE ? request->traits.needs : 0;"),
+     "WIRE_FEATURE_BACKUP : m->request.kind == WIRE_CALL_WRITE ? request->traits.needs : 0;", "unit-smr"),
 
     # --- answers in memory -------------------------------------------------------------------------------
     ("answers to reads without a bound", "smr/applier/applier_reads.c",
@@ -1018,9 +1018,8 @@ MUTANTS = [
      " || (is_starved(self) && !self->refused);", ";", "unit-smr"),
     ("nothing applied where a checkpoint finds no room", "smr/applier/applier_room.c",
      "(is_starved(self) && !self->refused)", "is_starved(self)", "unit-smr"),
-    ("dead peers asked for a snapshot in turns", "smr/snapshot/fetch.c",
-     "    self->without |= 1u << silent;", "    if (self->at.snapshot != 0)\n        self->without |= 1u << silent;",
-     "unit-smr"),
+    ("dead peer still counts as a source of the snapshot", "smr/snapshot/fetch.c",
+     "    self->without |= 1u << silent;", "", "unit-smr"),
     ("dead peer given more time for each newer snapshot", "smr/snapshot/fetch.c",
      "loses && self->left_silent && ", "loses && ", "unit-smr"),
     ("slow peers never given more time", "smr/snapshot/fetch.c", "    self->left_silent = true;\n", "", "unit-smr"),

@@ -30,7 +30,7 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
     ("scan begins again after a move", "client/core/core_scan.c",
      "        scan->parts[i].last_size = (uint16_t)last.size;\n", "", CLIENT),
     ("scan names no share", "client/core/core_scan.c",
-     "        body.share = core->servers[index]->share;\n", "", CLIENT),
+     "body.share = core->servers[index]->share;", "body.share = 0;", CLIENT),
     ("watch goes on at its place in another partition", "client/core/core_watch.c",
      " || watch->route != route_of(core, watch)", "", CLIENT),
     ("order that comes late counts", "manager/shape.c", "if (call->orders == all->orders)", "if (true)", MANAGER),

@@ -114,6 +114,17 @@ TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
     stand_free(stand);
 }
 
+TEST(test_read_waits_for_its_feature_as_a_write_does)
+{
+    struct stand *stand = api_new(3);
+    stand_feed(stand, FROM_CLIENT(text_buf("qn"), .kind = WIRE_CALL_READ));
+    assert_refused(stand, WIRE_STATUS_BUSY);
+    hear(stand, 0, NEW, NEW);
+    stand_feed(stand, FROM_CLIENT(text_buf("qn"), .kind = WIRE_CALL_READ));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_READ), 1);
+    stand_free(stand);
+}
+
 TEST(test_api_refuses_a_new_command_while_a_replica_is_older)
 {
     struct stand *stand = api_new(3);

@@ -50,6 +50,17 @@ TEST_LOOP(test_silent_peer_gets_no_extra_time_if_nothing_has_come_and_another_of
     ck_assert_uint_eq(fetch.peer, _i == 0 ? 1 : 2);
 }
 
+TEST(test_begun_snapshot_is_given_up_once_each_peer_has_been_silent)
+{
+    fetch.at.snapshot = SLOT;
+    while (counters.servers_given_up < 2) {
+        ck_assert_uint_eq(counters.fetches_restarted, 0);
+        want(fetch.deadline);
+        smr_fetch_wake(&fetch, fetch.deadline, &out);
+    }
+    ck_assert_uint_eq(counters.fetches_restarted, 1);
+}
+
 /* Both peers have offered a snapshot, for which the disk had no room. */
 TEST_LOOP(test_state_that_has_become_as_new_as_the_snapshot_is_not_discarded, 0, 2)
 {
