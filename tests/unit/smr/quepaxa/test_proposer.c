@@ -490,16 +490,21 @@ TEST(test_follower_repeats_a_step_less_and_less_often)
 /* --- competing bids --------------------------------------------------------------------------- */
 
 /* That replica bids for a write, in the slots from 1 on. Rivals' batches are of replica 1. */
-static void bid_as(wire_replica own, wire_replica leader)
+static void bid_after_answer(wire_replica own, wire_replica leader, wire_replica answering)
 {
     teardown();
     setup_as(own);
     feed(FROM(ACCEPTOR, own, HEARD, .heard = {.leader = BALLOT(2, leader), .fit = true}));
     submit(WIRE_CALL_HEDGED);
     answer_barrier(own, (struct wire_highest_body){0});
-    answer_barrier(leader == 1 ? 0 : 1, (struct wire_highest_body){0});
+    answer_barrier(answering, (struct wire_highest_body){0});
     while (done.batches[1] == NULL)
         pass(WIRE_MS);
+}
+
+static void bid_as(wire_replica own, wire_replica leader)
+{
+    bid_after_answer(own, leader, leader == 1 ? 0 : 1);
 }
 
 TEST(test_bid_ends_and_refuses_its_write_when_a_lower_seat_wins)
@@ -561,14 +566,7 @@ TEST(test_bid_takes_the_old_leader_for_a_rival_only_beyond_its_window)
 /* Otherwise each of the two bids may end the other's run until both have used up their slots. */
 TEST(test_old_leader_that_has_answered_the_probe_is_a_rival_at_once)
 {
-    teardown();
-    setup_as(2);
-    feed(FROM(ACCEPTOR, 2, HEARD, .heard = {.leader = BALLOT(2, 1), .fit = true}));
-    submit(WIRE_CALL_HEDGED);
-    answer_barrier(2, (struct wire_highest_body){0});
-    answer_barrier(1, (struct wire_highest_body){0});
-    while (done.batches[1] == NULL)
-        pass(WIRE_MS);
+    bid_after_answer(2, 1, 1);
     decide(1, "restarted");
     ck_assert_uint_eq(done.refusals, 1);
 }
