@@ -26,6 +26,8 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
         applier_receive_checkpointed(self, now, message, out);
     } else if (message->type == WIRE_MESSAGE_ADMIN) {
         applier_receive_order(self, now, message, out);
+    } else if (message->type == WIRE_MESSAGE_FLUSHED) {
+        applier_receive_flushed(self, now, message->flushed.slot, out);
     } else if (message->type == WIRE_MESSAGE_SAVE) {
         applier_receive_save(self, now, message, out);
     } else if (message->type == WIRE_MESSAGE_STAGED) {
@@ -209,6 +211,7 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
     self->replica_count = config->replica_count;
     self->has_one_reader = config->protocol == WIRE_PROTOCOL_MULTIPAXOS || config->protocol == WIRE_PROTOCOL_RAFT;
     self->sessions = smr_sessions_new();
+    self->flush = config->timing.flush;
     self->company = config->timing.company;
     self->chore_due = self->tick_due = WIRE_NEVER;
     self->checkpointing = config->checkpointing;

@@ -18,8 +18,9 @@
  * is quicker. So a slot may come twice or before its turn; what is ahead by less than a window is kept until then.
  *
  * Takes CHOSEN from both, READ_AT from the API and the proposer, TAKEN, PARK and SUBMIT from the API, CHECKPOINTED, STAGED and INSTALLED
- * from the checkpointer, SAVE from the streamer and the acceptor, ADMIN and FEATURES_ASK from the API; sends APPLIED, RESULT,
- * WOKEN, CHECKPOINT, INSTALL, PRESSURE, SKIPPED, CHORE, FEATURES, ADMIN_DONE, PREFERRED, and SUBMIT of held commands. */
+ * from the checkpointer, SAVE from the streamer and the acceptor, FLUSHED from the acceptor, ADMIN and FEATURES_ASK from the API;
+ * sends APPLIED, FLUSH, RESULT, WOKEN, CHECKPOINT, INSTALL, PRESSURE, SKIPPED, CHORE, FEATURES, ADMIN_DONE, PREFERRED,
+ * and SUBMIT of held commands. */
 #ifndef MADKV_SMR_APPLIER_H
 #define MADKV_SMR_APPLIER_H
 

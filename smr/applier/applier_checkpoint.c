@@ -15,9 +15,31 @@ static void send_checkpoint(struct applier *self, wire_time now, struct smr_out 
         smr_out_tell(out, &self->self, WIRE_MESSAGE_CHECKPOINT, WIRE_ROLE_CHECKPOINTER);
     m->checkpoint.slot = self->frozen;
     m->checkpoint.attempt = ++self->attempt;
-    self->is_idle = false;
+    if (self->awaits_flush)
+        self->frozen_at = now; /* that wait does not make checkpoints slow */
+    self->is_idle = self->awaits_flush = false;
     m->payload = buf_ref(self->image);
     self->retry = now + CHECKPOINT_AGAIN;
+}
+
+/* The log first records that the frozen slot is chosen. After a crash, a checkpoint that is ahead
+ * of the log replaces it (learner_jump). The peers may not know yet that the slot is chosen, so all
+ * would need snapshots, which do not fit on full disks. The wait is limited, since the log may never
+ * get the slot. */
+static void ask_for_flush(struct applier *self, wire_time now, struct smr_out *out)
+{
+    smr_out_tell(out, &self->self, WIRE_MESSAGE_FLUSH, WIRE_ROLE_ACCEPTOR)->flush.slot =
+        self->frozen;
+    self->awaits_flush = true;
+    self->is_idle = false;
+    self->retry = now + self->flush;
+}
+
+void applier_receive_flushed(struct applier *self, wire_time now, wire_slot slot,
+                             struct smr_out *out)
+{
+    if (self->awaits_flush && self->image != NULL && self->installing == 0 && slot == self->frozen)
+        send_checkpoint(self, now, out);
 }
 
 /* Staggers checkpoints. Replicas apply the same slots, so all would write theirs at once, and
@@ -78,7 +100,10 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
     self->in_a_hurry = false;
     self->log_bytes = 0;
     wire_writer_free(&whole);
-    send_checkpoint(self, now, out);
+    if (self->flush > 0)
+        ask_for_flush(self, now, out);
+    else
+        send_checkpoint(self, now, out);
 }
 
 /* The last checkpoint is still being written or read, a snapshot is being installed, or a batch is open. */

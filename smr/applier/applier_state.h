@@ -90,6 +90,7 @@ struct applier {
     struct early_slot early[WIRE_WINDOW_SLOTS]; /* by slot modulo size; none is further ahead */
     wire_slot reported;                         /* last APPLIED sent */
     size_t unreported_bytes;                    /* of batches applied since */
+    wire_time flush;                            /* see smr/config.h */
     wire_time company;                          /* see smr/config.h */
     wire_slot saved;                            /* all slots up to it are in a durable checkpoint */
     wire_slot reported_saved;                   /* as the last APPLIED said */
@@ -98,6 +99,7 @@ struct applier {
     uint8_t replica_count;                      /* r */
     bool froze;                                 /* a checkpoint was begun in this life */
     bool is_behind;              /* many slots are chosen that are still to be applied */
+    bool awaits_flush;           /* the next checkpoint is frozen, and waits for the own log */
     struct buf *image;           /* of the checkpoint being written; NULL: none is */
     wire_time look_at;           /* when to check the free disk space next */
     size_t looked_bytes;         /* unsaved_bytes() at the last look */
@@ -220,6 +222,8 @@ void applier_receive_checkpointed(struct applier *self, wire_time now,
                                   const struct wire_message *message, struct smr_out *out);
 void applier_receive_order(struct applier *self, wire_time now, const struct wire_message *message,
                            struct smr_out *out);
+void applier_receive_flushed(struct applier *self, wire_time now, wire_slot slot,
+                             struct smr_out *out);
 void applier_receive_save(struct applier *self, wire_time now, const struct wire_message *message,
                           struct smr_out *out);
 

@@ -7,7 +7,7 @@
  * the put it speaks of. Its promised ballot (of a chain: the epoch) never falls.
  *
  * Takes from proposers what the protocol takes, and ATTACH; from peers' learners LEARN, BIRTH; as a
- * learner LEARNED, BIRTH_KNOWN; from the applier APPLIED; from the streamer STREAMING. Answers each
+ * learner LEARNED, BIRTH_KNOWN; from the applier APPLIED, FLUSH; from the streamer STREAMING. Answers each
  * where it came from; sends CHOSEN to the applier, HEARD to the own proposer, LEARN and BIRTH to
  * its peers, FILL to a leader it may not vote for yet, FETCH to the checkpointer. What the
  * checkpointer and the streamers of peers say to each other passes through here, since here are the

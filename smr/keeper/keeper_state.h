@@ -187,6 +187,7 @@ struct keeper {
 
     wire_slot saved;              /* as the applier said last: in a durable checkpoint */
     wire_slot safe;               /* every replica has all slots up to it on its disk */
+    wire_slot flush_slot;         /* a checkpoint waits until the bar on the disk is there; 0: none does */
     wire_slot put_chosen;         /* the bar as last put */
     wire_slot stored;             /* the durable bar, for the leader: known chosen even after a crash, but what the last commit
                                      said of it may be lost with the power (smr/log.h) */

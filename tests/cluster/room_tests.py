@@ -183,6 +183,22 @@ def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
         user.require_pairs()
 
 
+@pytest.mark.parametrize("protocol", ["raft", "multipaxos", "quepaxa"])
+def test_crash_right_after_a_checkpoint_costs_no_snapshot(place, protocol):
+    """A checkpoint that is ahead of its log would replace the slots that the peers have to learn again."""
+    with place.cluster(1, 1, 3, protocol=protocol, server_args=["--checkpoint_mb", "1"]) as cluster:
+        user = User(cluster, random.Random(1))
+        for _ in range(3):
+            leader = cluster.leader("s0")
+            saved = figure(cluster, leader, "applier.saved_slot")
+            user.patient.put("k", bytes(max(SIZES)))
+            wait_until("saved", lambda name=leader, old=saved: figure(cluster, name, "applier.saved_slot") > old)
+            for name in cluster.servers:
+                cluster.pause(name)
+            user.restart()
+            assert [figure(cluster, name, "acceptor.jumps") for name in cluster.servers] == [0] * 3
+
+
 def test_gaps_take_the_values_that_fit_them(place):
     """After deletes a full disk takes values like the deleted ones again, and refuses larger ones. `status` warns."""
     with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):

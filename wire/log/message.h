@@ -364,6 +364,9 @@ struct wire_client {
 /* To the own applier: somebody needs a saved state of that slot or later, and the last checkpoint here is older. A
  * peer that lost its own; or the own log, which lacks slots that all have cut, or has no room (is_for_room). */
 #define WIRE_SAVE_FIELDS(F) F(slot, slot) F(flag, is_for_room)
+/* Before a checkpoint, the applier asks the own acceptor to record on its disk that the slot is chosen. FLUSHED lets it go on. */
+#define WIRE_FLUSH_FIELDS(F) F(slot, slot)
+#define WIRE_FLUSHED_FIELDS(F) F(slot, slot)
 /* --- installing: checkpointer <-> applier ---------------------------------------------------------- */
 /* A whole snapshot of that slot lies ready. */
 #define WIRE_STAGED_FIELDS(F) F(slot, slot)
@@ -619,7 +622,9 @@ struct wire_client {
     M(FORWARD, forward, true)                                                                      \
     M(FORWARDED, forwarded, true)                                                                  \
     M(ALIVE, alive, false)                                                                         \
-    M(MEASURE, measure, false)
+    M(MEASURE, measure, false)                                                                     \
+    M(FLUSH, flush, false)                                                                         \
+    M(FLUSHED, flushed, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */

@@ -25,7 +25,7 @@ struct wire_sender stand_sender(enum wire_role role, wire_replica replica)
 struct smr_config stand_config(uint8_t replica_count)
 {
     struct smr_timing timing = smr_timing_default();
-    timing.ping = timing.own_vote = timing.gather = timing.company = 0;
+    timing.ping = timing.own_vote = timing.gather = timing.company = timing.flush = 0;
     return (struct smr_config){.self = stand_sender(WIRE_ROLE_CLIENT, 0),
                                .replica_count = replica_count,
                                .seed = 1,

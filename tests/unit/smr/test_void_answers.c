@@ -222,18 +222,28 @@ static void begin_applier(struct scene *scene)
 {
     struct smr_config config = stand_config(3);
     config.checkpointing = smr_checkpointing_default();
+    config.timing.flush = WIRE_SECOND;
     scene->base = smr_memory_base_new();
     struct smr_machine machine = counting_machine_new_on(&scene->base);
     scene->stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
 }
 
-/* Has the next slot applied, and a checkpoint made of it. */
-static void save(struct scene *scene, wire_slot slot)
+/* Has the next slot applied, and frozen for a checkpoint. */
+static void freeze(struct scene *scene, wire_slot slot)
 {
     stand_feed(scene->stand,
                FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = slot}, .payload = batch_of("p")));
     stand_settle(scene->stand);
     stand_feed(scene->stand, FROM(STREAMER, 0, SAVE, .save = {.slot = slot}));
+    ck_assert_uint_eq(stand_count(scene->stand, WIRE_MESSAGE_CHECKPOINT), 0);
+    ck_assert_uint_eq(stand_find(scene->stand, WIRE_MESSAGE_FLUSH)->flush.slot, slot);
+}
+
+/* The checkpoint begins although the log does not answer. */
+static void save(struct scene *scene, wire_slot slot)
+{
+    freeze(scene, slot);
+    stand_pass(scene->stand, WIRE_SECOND);
     ck_assert_uint_eq(stand_find(scene->stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint.slot, slot);
 }
 
@@ -246,6 +256,16 @@ static void save_again(struct scene *scene)
     save(scene, 1);
     stand_feed(scene->stand, scene->late);
     save(scene, 2);
+}
+
+static void flush_again(struct scene *scene)
+{
+    begin_applier(scene);
+    scene->late = FROM(ACCEPTOR, 0, FLUSHED, .flushed = {.slot = 1});
+    scene->right = FROM(ACCEPTOR, 0, FLUSHED, .flushed = {.slot = 2});
+    save(scene, 1);
+    stand_feed(scene->stand, FROM(CHECKPOINTER, 0, CHECKPOINTED, .checkpointed = {.slot = 1}));
+    freeze(scene, 2);
 }
 
 static void install_again(struct scene *scene)
@@ -460,6 +480,7 @@ static const struct {
     {WIRE_MESSAGE_LEASE_OVER, end_the_lease_again},
     {WIRE_MESSAGE_BIRTH_KNOWN, show_another_disk},
     {WIRE_MESSAGE_CHECKPOINTED, save_again},
+    {WIRE_MESSAGE_FLUSHED, flush_again},
     {WIRE_MESSAGE_INSTALLED, install_again},
     {WIRE_MESSAGE_REFUSED, submit_again},
     {WIRE_MESSAGE_RESULT, have_applied_again},
@@ -562,6 +583,7 @@ static const enum lateness lateness[WIRE_MESSAGE_END] = {
     [WIRE_MESSAGE_RELEASED] = TRIED_HERE,
     [WIRE_MESSAGE_BIRTH_KNOWN] = TRIED_HERE,
     [WIRE_MESSAGE_CHECKPOINTED] = TRIED_HERE,
+    [WIRE_MESSAGE_FLUSHED] = TRIED_HERE,
     [WIRE_MESSAGE_INSTALLED] = TRIED_HERE,
     [WIRE_MESSAGE_REFUSED] = TRIED_HERE,
     [WIRE_MESSAGE_RESULT] = TRIED_HERE,
@@ -641,6 +663,7 @@ static const enum lateness lateness[WIRE_MESSAGE_END] = {
     [WIRE_MESSAGE_INDEX_ASK] = NO_ANSWER,
     [WIRE_MESSAGE_PULSE] = NO_ANSWER,
     [WIRE_MESSAGE_GREET] = NO_ANSWER,
+    [WIRE_MESSAGE_FLUSH] = NO_ANSWER,
     [WIRE_MESSAGE_SAVE] = NO_ANSWER,
     [WIRE_MESSAGE_HERE] = NO_ANSWER, /* no role sees it */
     [WIRE_MESSAGE_LEASE] = NO_ANSWER,

@@ -49,6 +49,7 @@ static struct smr_role applier_new(const struct wire_identity *identity, struct 
                                 .replica_count = identity->replica_count,
                                 .protocol = identity->protocol,
                                 .timing = smr_timing_default()};
+    config.timing.flush = 0; /* there is no acceptor to wait for */
     config.self.birth = (struct wire_birth){.generation = 1};
     config.checkpointing = (struct smr_checkpointing){.changed_bytes = SIZE_MAX / 4,
                                                       .log_bytes = SIZE_MAX,

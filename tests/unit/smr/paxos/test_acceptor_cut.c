@@ -143,6 +143,27 @@ TEST(test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log)
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHOSEN)->chosen.slot, 46);
 }
 
+TEST_LOOP(test_acceptor_records_that_a_slot_is_chosen_before_its_checkpoint, 0, 2)
+{
+    begin(50);
+    accept_one(51);
+    stand_feed(stand, FROM(APPLIER, 0, FLUSH, .flush = {.slot = 51}));
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FLUSHED), 0);
+    if (_i == 0)
+        hear_leader(51, 0);
+    else
+        stand->role.ops->room(stand->role.self, stand->now, SMR_ROOM_NONE, &stand->out);
+    stand_forget(stand);
+    stand_settle(stand);
+    if (_i == 0) {
+        ck_assert_uint_eq(stand_put_state(stand)->chosen, 51);
+        stand_sent_durable(stand, WIRE_MESSAGE_FLUSHED, WIRE_ROLE_APPLIER, 0);
+    } else {
+        stand_sent(stand, WIRE_MESSAGE_FLUSHED, WIRE_ROLE_APPLIER, 0);
+    }
+}
+
 /* A snapshot was installed, or the bar in the log is older than the state: the log may hold other values
  * than those that led there, so none of it counts any more. */
 TEST(test_acceptor_takes_a_state_that_is_newer_than_its_log)
