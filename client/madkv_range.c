@@ -137,3 +137,24 @@ struct madkv_guard madkv_range_guard(struct madkv_bytes page, const void *last, 
                                 .value = value.data,
                                 .value_size = value.size};
 }
+
+static enum madkv_outcome start_scan(struct madkv *kv, const struct madkv_range *range,
+                                     bool reverse, uint64_t *call)
+{
+    uint8_t last[WIRE_KEY_BYTES_MAX];
+    struct client_call scan;
+    const char *problem = handle_call_of_range(range, reverse, last, &scan);
+    return problem == NULL ? handle_start(kv, &scan, call) : handle_invalid(kv, problem);
+}
+
+enum madkv_outcome madkv_start_scan(struct madkv *kv, const struct madkv_range *range,
+                                    uint64_t *call)
+{
+    return start_scan(kv, range, false, call);
+}
+
+enum madkv_outcome madkv_start_scan_reverse(struct madkv *kv, const struct madkv_range *range,
+                                            uint64_t *call)
+{
+    return start_scan(kv, range, true, call);
+}

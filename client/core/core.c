@@ -142,6 +142,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->id = ++core->last_call;
     call->op = from->op;
     call->peeks = from->peeks;
+    call->is_optional = from->is_optional;
     call->one_page = from->one_page;
     call->after = from->after;
     call->reverse = from->reverse;

@@ -90,6 +90,7 @@ struct client_call {
     bool one_partition; /* of SCAN: ask only the owner of the key to end at */
     uint64_t limit;     /* of SCAN: end after so many pairs; 0: do not */
     bool peeks;         /* of LOOK: as of struct wire_kv_call */
+    bool is_optional;   /* of CHECK and LOOK: likewise */
     bool unordered;     /* it may pass other calls on its key: the caller keeps what order it needs */
     bool outwaits_others; /* it waits for the client's cluster, and does not fail, while only another one answers */
     void *context;      /* handed back with the end of the call */

@@ -52,6 +52,8 @@ static bool may_copy(const struct client_core *core, const struct group *group,
     if (request_sending_time(request) > 0 || request->is_announced ||
         request->kind == WIRE_CALL_PAUSE || request->kind == WIRE_CALL_RESUME)
         return false; /* a late copy would pause the group again */
+    if (request->kind == WIRE_CALL_WRITE && wire_kv_is_optional(buf_span(request->payload)))
+        return false; /* its caller cannot fall back after a refusal that leaves a copy in doubt */
     return request->kind != WIRE_CALL_WRITE || request_is_in_doubt(request) ||
            (session_is_current(group, request) &&
             core->now - group->sessions[request->may_wait].seen < IDLE_AFTER);

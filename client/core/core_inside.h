@@ -172,6 +172,7 @@ struct call {
     void *context;           /* the caller's */
     enum wire_kv_op op;      /* which */
     bool peeks;              /* of LOOK: as submitted */
+    bool is_optional;        /* as submitted */
     bool one_page;           /* of SCAN: likewise, and so are the next ones */
     bool after;              /* without the key at which it begins */
     bool reverse;            /* from `value` down to `key` */

@@ -35,7 +35,8 @@ static void start_ask(struct client_core *core, struct call *call)
 
 void route_make_request(struct client_core *core, struct call *call, uint32_t group)
 {
-    struct wire_kv_call body = {.op = call->op, .key = call->key, .value = call->value, .peeks = call->peeks};
+    struct wire_kv_call body = {.op = call->op, .key = call->key, .value = call->value, .peeks = call->peeks,
+                                .is_optional = call->is_optional};
     enum wire_call_kind kind = wire_kv_is_read(call->op) ? WIRE_CALL_READ : WIRE_CALL_WRITE;
     call->request = request_new(core, REQUEST_FOR_CALL, kind, group, wire_kv_call_to_buf(&body));
     call->request->call = call;

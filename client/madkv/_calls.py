@@ -36,8 +36,8 @@ class Calls:
             raise result.error
         return result
 
-    async def check(self, check: Check) -> Checked:
-        checked = (await self.call(Request.of_check(check))).checked
+    async def check(self, check: Check, is_optional: bool = False) -> Checked:
+        checked = (await self.call(Request.of_check(check, is_optional))).checked
         assert checked is not None
         return checked
 
@@ -81,7 +81,7 @@ class Calls:
     async def _check_if_known(self, check: Check) -> Checked | None:
         """Returns None if servers refuse it because they take only CHECK_MAX keys. Then nothing has changed."""
         try:
-            return await self.check(check)
+            return await self.check(check, is_optional=True)
         except Error as error:
             if error.outcome == Outcome.FAILED and _UNKNOWN_CALL in str(error):
                 return None

@@ -158,6 +158,8 @@ def _load() -> ctypes.CDLL:
                                      pointer(ctypes.c_uint64)]),
             ("start_check", ctypes.c_int, [handle, pointer(RawGuard), size, pointer(RawEffect), size,
                                            pointer(ctypes.c_uint64)]),
+            ("start_optional_check", ctypes.c_int, [handle, pointer(RawGuard), size, pointer(RawEffect), size,
+                                                    pointer(ctypes.c_uint64)]),
             ("wait", ctypes.c_int, [handle, ctypes.c_int64, pointer(RawResult)]),
             ("next_item", ctypes.c_bool, [handle, pointer(RawItem)]),
             ("next", ctypes.c_bool, [handle, pointer(RawBytes), pointer(RawBytes)]),

@@ -203,7 +203,7 @@ class Request:
                        keys, action in (Action.GET, Action.SCAN))
 
     @staticmethod
-    def of_check(check: Check) -> "Request":
+    def of_check(check: Check, is_optional: bool = False) -> "Request":
         if not isinstance(check, Check):
             raise wrong_type(check, "a madkv.Check")
         guards = raw_guards(check)
@@ -212,8 +212,8 @@ class Request:
               for kind, key, value, amount, life in check.effects])
         first = check.first_key()
         keys = dict.fromkeys([guard[1] for guard in check.guards] + [effect[1] for effect in check.effects])
-        return Request(lambda session: session.begin(LIBRARY.madkv_start_check, first, guards, len(guards), effects,
-                                                     len(effects)),
+        start = LIBRARY.madkv_start_optional_check if is_optional else LIBRARY.madkv_start_check
+        return Request(lambda session: session.begin(start, first, guards, len(guards), effects, len(effects)),
                        list(keys), all(effect[0] == Effect.GET for effect in check.effects))
 
     @staticmethod

@@ -27,10 +27,19 @@ static bool has_place(const struct conductor *self)
     return client_core_unfinished(self->caller.core) < self->rpcs_max;
 }
 
+/* The parts of an optional call are optional, too. */
+static bool is_optional(const struct rpc *rpc, enum wire_kv_op op)
+{
+    if (rpc->kind != RPC_PART || !wire_kv_has_check(op))
+        return false;
+    const struct txn_request *request = ((const struct part *)rpc)->deal->request;
+    return request != NULL && request->parts.is_optional;
+}
+
 bool conductor_ask(struct conductor *self, struct rpc *rpc, enum wire_call_kind kind,
                    enum wire_kv_op op, struct span value)
 {
-    struct wire_kv_call call = {.op = op, .value = value};
+    struct wire_kv_call call = {.op = op, .value = value, .is_optional = is_optional(rpc, op)};
     struct client_ask ask = {
         .kind = kind, .of_partition = true, .partition = rpc->partition, .context = rpc};
     assert(!rpc->open);

@@ -33,7 +33,8 @@ void parts_init(struct parts *self, struct buf *body)
     *self = (struct parts){.body = buf_ref(body),
                            .check = {.guard_count = guards, .effect_count = effects},
                            .has_ranges = wire_check_has_ranges(&check),
-                           .needs_ranges = call.needs_ranges};
+                           .needs_ranges = call.needs_ranges,
+                           .is_optional = call.is_optional && call.needs_ranges};
     self->is_read_call = call.op == WIRE_KV_READ;
     if (self->is_read_call)
         self->read = wire_read_of(call.value);

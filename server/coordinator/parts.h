@@ -27,6 +27,7 @@ struct parts {
     struct wire_read read;      /* ... which says this; else zero */
     bool has_ranges;            /* among its guards and effects */
     bool needs_ranges;          /* as in struct wire_kv_call */
+    bool is_optional;           /* as in struct smr_traits */
     uint16_t *guard_owners;     /* the partition of each guard's key, or PARTS_EVERY */
     uint16_t *effect_owners;    /* likewise; they follow those of the guards */
     struct wire_partitions all; /* the partitions that own one of its keys */

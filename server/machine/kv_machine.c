@@ -417,6 +417,7 @@ static struct smr_traits kv_describe(struct span body)
                                .operation = call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op,
                                .right = wire_right_of_kv(body),
                                .needs = wire_kv_needs(body) | (call.needs_ranges ? WIRE_FEATURE_RANGES : 0),
+                               .is_optional = call.is_optional && call.needs_ranges,
                                .subject = subject_of(&call),
                                .value_bytes = kv_value_bytes(&call, &check, kv_copied_bytes(copies)),
                                .frees_room = kv_frees_room(&call, &check),

@@ -97,8 +97,13 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
         !smr_quest_uses(&self->quest, now, WIRE_FEATURE_HOT_KEYS, out))
         return WIRE_STATUS_MALFORMED; /* the client sends it again after its predecessor */
     bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
-    enum wire_status status = is_order ? smr_quest_judge_order(&self->quest, now, needs, out)
-                                       : smr_quest_judge(&self->quest, now, needs, out);
+    enum wire_status status;
+    if (is_order)
+        status = smr_quest_judge_order(&self->quest, now, needs, out);
+    else if (request->traits.is_optional)
+        status = smr_quest_judge_optional(&self->quest, now, needs, out);
+    else
+        status = smr_quest_judge(&self->quest, now, needs, out);
     return status == WIRE_STATUS_OK || self->leading ? status : WIRE_STATUS_NOT_LEADER;
 }
 

@@ -183,6 +183,12 @@ static bool is_overdue(const struct smr_quest *self, wire_time now)
     return now - self->wanted_since >= SMR_QUEST_PATIENCE;
 }
 
+/* Only the first refusal waits: a client may ask before each use of an older call. */
+static bool has_waited(const struct smr_quest *self, wire_time now, uint64_t needs)
+{
+    return is_overdue(self, now) || (needs & ~self->used & self->refused) != 0;
+}
+
 /* An answer from before the demand does not count: that replica may be down for its upgrade. */
 static bool has_older_replica(const struct smr_quest *self, uint64_t needs)
 {
@@ -230,9 +236,7 @@ enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t
     if ((needs & ~self->used) == 0)
         return WIRE_STATUS_OK;
     demand(self, now, needs, out);
-    /* Only the first refusal waits: a client may ask before each use of an older call. */
-    bool has_waited = is_overdue(self, now) || (needs & ~self->used & self->refused) != 0;
-    bool is_refused = has_waited && has_older_replica(self, needs);
+    bool is_refused = has_waited(self, now, needs) && has_older_replica(self, needs);
     if (is_refused)
         self->refused |= needs;
     if (is_overdue(self, now) && !is_refused)
@@ -245,4 +249,16 @@ enum wire_status smr_quest_judge_order(struct smr_quest *self, wire_time now, ui
 {
     enum wire_status status = smr_quest_judge(self, now, needs, out);
     return status == WIRE_STATUS_BUSY && is_overdue(self, now) ? WIRE_STATUS_MALFORMED : status;
+}
+
+/* While no feature is known to be in use, the group may be new, or its applier may be slow. */
+enum wire_status smr_quest_judge_optional(struct smr_quest *self, wire_time now, uint64_t needs,
+                                          struct smr_out *out)
+{
+    enum wire_status status = smr_quest_judge(self, now, needs, out);
+    bool is_blocked = self->used != 0 && (needs & ~self->used & ~agreed(self, now)) != 0;
+    if (!is_blocked || !has_waited(self, now, needs))
+        return status;
+    self->refused |= needs;
+    return WIRE_STATUS_MALFORMED;
 }

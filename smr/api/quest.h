@@ -14,7 +14,7 @@
  *
  * A call that needs a feature which is not in use gets BUSY, and its client sends it again. It gets
  * MALFORMED, as from an older leader, only if a replica answers that it does not know the feature.
- * A replica that is silent makes the call wait.
+ * A replica that is silent makes the call wait, unless the call is optional.
  *
  * A replica does not offer the features of smr_config.withheld, and so counts as an older one here.
  *
@@ -73,6 +73,10 @@ enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t
  * SMR_QUEST_PATIENCE it gets MALFORMED, and the tool says that a replica is down or older. */
 enum wire_status smr_quest_judge_order(struct smr_quest *self, wire_time now, uint64_t needs,
                                        struct smr_out *out);
+/* The same for a call whose client can do without these features: it also gets MALFORMED if only a
+ * silent replica keeps the group from them. */
+enum wire_status smr_quest_judge_optional(struct smr_quest *self, wire_time now, uint64_t needs,
+                                          struct smr_out *out);
 /* FEATURES, from the own acceptor or applier. */
 void smr_quest_hear(struct smr_quest *self, wire_time now, const struct wire_message *message,
                     struct smr_out *out);

@@ -205,7 +205,8 @@ def test_many_keys_are_read_and_written_in_one_call_if_the_servers_take_it(_plac
     for release in ("0.4.0", "0.3.0"):
         holds_alone("""
             kv, sizes, check = madkv.Client(server_addrs=sys.argv[1]), [], madkv._calls.Calls.check
-            madkv._calls.Calls.check = lambda self, what: sizes.append(len(what.effects)) or check(self, what)
+            madkv._calls.Calls.check = lambda self, what, **how: (sizes.append(len(what.effects))
+                                                                  or check(self, what, **how))
             pairs = {f"k{number}": b"%d" % number for number in range(1024)}
             kv.put_many(pairs)
             assert kv.get_many(pairs) == list(pairs.values())
@@ -228,6 +229,31 @@ def test_released_server_refuses_ranges_until_it_is_upgraded(place):
         for name in cluster.servers:
             upgrade(cluster, name)
             holds(program, cluster.manager_addrs, name)
+
+
+@pytest.mark.parametrize("protocol", ["multipaxos", "raft", "quepaxa"])
+def test_many_keys_do_not_wait_for_a_replica_that_is_down_since_the_upgrade(place, protocol):
+    """Only s1 lacks the feature. The first key chooses the coordinator. A large transaction still waits."""
+    with place.cluster(1, 2, 3, protocol=protocol, build=releases.programs(releases.FORMAT_9)) as cluster:
+        holds("madkv.Client(sys.argv[1]).put_many({'apple': 'a', 'pear': 'p'})", cluster.manager_addrs)
+        kill(cluster, *cluster.servers)
+        for name in set(cluster.servers) - {"s1.2"}:
+            upgrade(cluster, name)
+        for group in ("s0", "s1"):
+            cluster.leader(group)  # an election may leave a refused write in doubt
+        with madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, Speaker(port) as speaker:
+            for first in ("pear", "apple"):
+                keys = [first, *(f"k{number}" for number in range(400))]
+                holds("""
+                    kv, keys = madkv.Client(sys.argv[1], notice=None, timeout=30), sys.argv[2:]
+                    kv.put_many(dict.fromkeys(keys, "v"))
+                    assert kv.get_many(keys) == [b"v"] * len(keys)
+                    with raises(madkv.Error, "timeout"):
+                        kv.get_many(keys, atomic=True, timeout=1.5)
+                    """, cluster.manager_addrs, *keys)
+                speaker.call("MSET", *(word for key in keys for word in (key, "w")))
+                assert speaker.call("MGET", *keys) == [b"w"] * len(keys)
+                assert speaker.call("DEL", *keys) == len(keys)
 
 
 # For each line of stdin all clients make a transaction at once, and it prints the audit. Between, they are slow.

@@ -109,7 +109,7 @@ void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *ou
 {
     const uint32_t values = encoded_values(call);
     wire_write_array(out, values);
-    wire_write_uint(out, is_all_text(call) && !call->peeks ? call->op : call->op | WIRE_KV_ANY);
+    wire_write_uint(out, is_all_text(call) && !call->peeks && !call->is_optional ? call->op : call->op | WIRE_KV_ANY);
     wire_write_bin(out, wire_kv_has_form(call->op) ? call->value : call->key);
     if (call_values(call->op) >= 3)
         wire_write_bin(out, call->value);
@@ -264,6 +264,7 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         return WIRE_MALFORMED;
     if (wire_kv_has_form(read.op)) {
         read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
+        read.is_optional = wire_kv_is_optional(bytes);
         read.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
         if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
             return WIRE_MALFORMED;

@@ -19,6 +19,9 @@
  * that *peeks*: it has the bit WIRE_KV_ANY, and finds versions of 0 where the group does not use them yet. The keys of a
  * SWEEP follow each other as msgpack has them; there may be none.
  *
+ * On any call with a check, that bit also makes it optional (smr_traits.is_optional). Only the API reads it so. Programs up to
+ * commit 996026f ignore that meaning.
+ *
  * TRY up to DEALS, and WITHDRAW, are of deals, and their bodies and answers those of wire/kv/deal.h. Servers send them to each other.
  * Body and answer of WATCH are those of wire/kv/watch.h; of MOVE up to SHARE those of wire/kv/move.h; of FENCE those of
  * wire/kv/lifecycle.h; of READ and READ_PART those of wire/kv/snapshot.h; of TURN those of wire/kv/turn.h.
@@ -47,6 +50,7 @@ struct wire_kv_call {
     bool keys_only;    /* of SCAN: the values are left out, as if they were empty */
     uint64_t share;    /* of SCAN: the hash slots that the client expects there (wire/kv/move.h) */
     bool peeks;        /* of LOOK: it needs no feature */
+    bool is_optional;  /* of a call with a check: its client would rather be refused than wait for RANGES */
     bool needs_ranges; /* set by the decoder: it needs the feature RANGES, beside those of wire_kv_needs */
     bool has_reservation; /* likewise, of TRY and DECIDE: it is malformed without the feature HOT_KEYS */
 };
@@ -106,6 +110,12 @@ static inline bool wire_kv_has_one_key(enum wire_kv_op op)
 static inline bool wire_kv_has_check(enum wire_kv_op op)
 {
     return wire_kv_operation(op)->form == WIRE_KV_FORM_CHECK;
+}
+
+/* Returns wire_kv_call.is_optional of a body that decodes. */
+static inline bool wire_kv_is_optional(struct span body)
+{
+    return wire_kv_is_any(body) && wire_kv_has_check(wire_kv_op_of(body));
 }
 
 /* Returns true for a client's CHECK, LOOK or READ. */

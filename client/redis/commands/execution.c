@@ -48,9 +48,7 @@ static bool is_watch(const struct execution *self)
     return !self->is_exec && execution_has_flag(self, COMMAND_NO_MULTI);
 }
 
-/* Returns true if it must be atomic or fail. MGET, MSET, DEL and EXISTS are atomic only if one
- * transaction can hold them. WATCH may see each key at another moment. */
-static bool is_once(const struct execution *self)
+bool execution_is_once(const struct execution *self)
 {
     return self->is_exec || self->is_batch ||
            (execution_has_flag(self, COMMAND_ONCE) && !is_watch(self));
@@ -71,7 +69,8 @@ static bool is_atomic(const struct execution *self)
 {
     bool only_counts = !needs_values(self) && !execution_has_flag(self, COMMAND_WRITES);
     size_t most = only_counts ? WIRE_SMALL_CHECK_KEYS_MAX : WIRE_CHECK_KEYS_MAX;
-    return is_once(self) || (self->pair_count <= most && !self->is_split && !is_watch(self));
+    return execution_is_once(self) ||
+           (self->pair_count <= most && !self->is_split && !is_watch(self));
 }
 
 static void begin_round(struct execution *self, enum execution_round round)
@@ -339,7 +338,7 @@ static bool has_strangers(const struct execution *self)
 static bool asks_at_once(const struct execution *self)
 {
     return !self->is_stepwise &&
-           (is_once(self) || (is_atomic(self) && execution_fits_one_call(self)));
+           (execution_is_once(self) || (is_atomic(self) && execution_fits_one_call(self)));
 }
 
 static bool begin_attempt(struct execution *self, const struct execution_place *place,
@@ -356,7 +355,7 @@ static bool begin_attempt(struct execution *self, const struct execution_place *
 static bool begin(struct execution *self, const struct execution_place *place,
                   struct wire_writer *out)
 {
-    if ((is_once(self) || is_watch(self)) && self->pair_count > WIRE_CHECK_KEYS_MAX)
+    if ((execution_is_once(self) || is_watch(self)) && self->pair_count > WIRE_CHECK_KEYS_MAX)
         return fail(self, EXECUTION_TOO_MANY_KEYS, out);
     if (execution_has_flag(self, COMMAND_SCRIPT) && has_strangers(self))
         return fail(self,
@@ -405,7 +404,7 @@ static bool may_try_apart(struct execution *self, const struct execution_place *
         return false;
     if (self->partitions != place->partitions)
         return true;
-    if (is_once(self) || self->is_split)
+    if (execution_is_once(self) || self->is_split)
         return false;
     self->is_split = true;
     return true;
@@ -416,7 +415,7 @@ static bool may_try_apart(struct execution *self, const struct execution_place *
 static bool splits_for_size(struct execution *self)
 {
     if (!self->is_apart || self->has_applied || self->pair_count <= WIRE_SMALL_CHECK_KEYS_MAX ||
-        is_once(self) || !is_atomic(self))
+        execution_is_once(self) || !is_atomic(self))
         return false;
     self->is_apart = false;
     self->is_split = true;

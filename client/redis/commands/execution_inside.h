@@ -40,5 +40,8 @@ const char *execution_budget_fault(const struct execution *self);
 bool execution_spans(const struct execution *self, const struct execution_place *place);
 /* Returns true if one call can hold all that the pairs ask. */
 bool execution_fits_one_call(const struct execution *self);
+/* Returns true if it must be atomic or fail. MGET, MSET, DEL and EXISTS are atomic only if one
+ * transaction can hold them. WATCH may see each key at another moment. */
+bool execution_is_once(const struct execution *self);
 
 #endif

@@ -24,6 +24,7 @@ static struct smr_traits describe(struct span body)
 {
     struct smr_traits traits = counting_machine_describe(body);
     traits.needs = body.size > 1 && body.data[1] == 'n' ? NEW : 0;
+    traits.is_optional = body.size > 2 && body.data[2] == '?';
     return traits;
 }
 
@@ -122,6 +123,28 @@ TEST(test_read_waits_for_its_feature_as_a_write_does)
     hear(stand, 0, NEW, NEW);
     stand_feed(stand, FROM_CLIENT(text_buf("qn"), .kind = WIRE_CALL_READ));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_READ), 1);
+    stand_free(stand);
+}
+
+TEST(test_api_refuses_an_optional_command_only_while_a_silent_replica_blocks_its_feature)
+{
+    struct stand *stand = api_new(3);
+    ask(stand, "wn?");
+    stand->now += SMR_QUEST_PATIENCE;
+    ask(stand, "wn");
+    stand_forget(stand);
+    ask(stand, "wn?"); /* its applier has not answered */
+    assert_refused(stand, WIRE_STATUS_BUSY);
+    hear(stand, 0, ALL, RELEASED);
+    hear(stand, 1, ALL, 0);
+    ask(stand, "wn?");
+    assert_refused(stand, WIRE_STATUS_MALFORMED);
+    ask(stand, "wn");
+    assert_refused(stand, WIRE_STATUS_BUSY);
+    hear(stand, 2, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), NEW);
+    ask(stand, "wn?");
+    assert_refused(stand, WIRE_STATUS_BUSY);
     stand_free(stand);
 }
 
