@@ -283,6 +283,11 @@ def require_spare(driver: Driver, view: View, names: list[str], may_be_alone: bo
         ready = set(situation.voters(group)) & view.ready
         is_alone = may_be_alone and len(situation.voters(group)) == 1
         if len(ready) >= situation.needed(group) > len(ready - set(names)) and not is_alone:
+            # A replica that runs may miss one look, as after an election or on a busy host.
+            others = {name for name in situation.voters(group) if name not in names and view.presence(name).pid}
+            if len(others) >= situation.needed(group) and any(
+                    len(others & driver.survey.take().ready) >= situation.needed(group) for _ in range(LOOKS)):
+                continue
             raise Failure(f"{group} would lose its majority without {', '.join(in_order(ready & set(names)))}; "
                           "start its other replicas first, or give --force")
 

@@ -16,7 +16,7 @@ from model_cluster import Model, places_on
 import forecast
 import planner
 from facts import HARMLESS, Failure, Keys, Kind, Presence, Step
-from host_commands import Consent
+from host_commands import Consent, require_spare
 from layout import Place
 
 
@@ -338,6 +338,23 @@ class ConvergenceTest(unittest.TestCase):
                 self.assertRegex(str(failure), "has a directory")
                 words = str(failure).split()
                 del model.machines[words[6]].nodes[words[1]]
+
+
+class Sparing(unittest.TestCase):
+    """The guard of `stop` and `restart`."""
+
+    def test_replica_that_runs_gets_further_looks(self):
+        model, places = Model(), places_on("abc", 1, 3)
+        model.apply(places)
+        goal = model.goal(places)
+        well = model.view(goal)
+        late = dataclasses.replace(well, ready=well.ready - {"s0.2"})
+        driver = unittest.mock.Mock(goal=lambda _: goal)
+        driver.survey.take.side_effect = [late, well]
+        require_spare(driver, late, ["s0.1"], may_be_alone=True)
+        driver.survey.take.side_effect = [late, late, dataclasses.replace(well, ready=set())]
+        with self.assertRaisesRegex(Failure, "would lose its majority"):
+            require_spare(driver, late, ["s0.1"], may_be_alone=True)
 
 
 class Counting(unittest.TestCase):
