@@ -11,7 +11,7 @@ import pytest
 from containers.kubernetes import Kubernetes, Pod
 from containers.page_blocks import blocks_below
 from harness import say
-from madkv_redis.resp import Speaker
+from madkv_redis.resp import Said, Speaker
 from lab import cluster as local
 from lab.checks import at_once, at_work, require, wait_until
 from lab.guests import python_module
@@ -62,10 +62,16 @@ def timed_writes(managers):
     say(f"the longest of {len(times)} writes took {1000 * max(times):.0f} ms")
 
 
-def require_redis_serves(cluster):
+def require_redis_serves(cluster, follows_restore=False):
+    """Calls may fail until it has followed a restore, but none may get a wrong value."""
     with Speaker(6379, cluster.pods["madkv-redis-0"].address) as speaker:
         require(speaker.call("AUTH", read(f"{cluster.folder}/keys/redis.password").strip()) == "OK", "not admitted")
-        require(speaker.call("GET", "fruit") == b"apple", "madkv-redis lacks the first write")
+
+        def serves():
+            answer = speaker.call("GET", "fruit")
+            require(answer == b"apple" or follows_restore and isinstance(answer, Said), f"GET has got {answer!r}")
+            return answer == b"apple"
+        wait_until("serving", serves)
 
 
 def upgrade(place, protocol):
@@ -180,6 +186,6 @@ def test_pods_on_empty_volumes_wait_and_take_a_restore(place):
             cluster.shell(restore)
         cluster.shell(restore)
         cluster.twice(end)
-        require_redis_serves(cluster)
+        require_redis_serves(cluster, follows_restore=True)
         cluster.twice("./keys-in-pod remove keys shop")
         wait_until("refused", lambda: "key_refused" in execute([*status, "--json"]).stdout)
