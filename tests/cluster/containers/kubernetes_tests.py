@@ -69,7 +69,8 @@ def require_redis_serves(cluster, follows_restore=False):
 
         def serves():
             answer = speaker.call("GET", "fruit")
-            require(answer == b"apple" or follows_restore and isinstance(answer, Said), f"GET has got {answer!r}")
+            is_early = isinstance(answer, Said) and "its addresses lead to cluster" in str(answer)
+            require(answer == b"apple" or follows_restore and is_early, f"GET has got {answer!r}")
             return answer == b"apple"
         wait_until("serving", serves)
 
