@@ -11,7 +11,7 @@ import pytest
 import releases
 from harness import EXIT_FAILED, EXIT_OK, EXIT_UNHEALTHY, in_own_network, say
 from machines import Machines, built_tree
-from lab import cluster as local
+from lab import cluster as local, revisions
 from lab.checks import require
 from lab.processes import execute, running
 
@@ -127,7 +127,7 @@ def test_released_clients_follow_the_replacement_of_all_machines(place):
 def test_apply_upgrades_a_cluster_that_3015e02_started(place):
     """The edit names another tree, and a third partition, which the old managers could not add safely."""
     build = releases.programs(releases.FORMAT_6)
-    old = built_tree(place.path("old"), local.build_directory(build) + ".source", build)
+    old = built_tree(place.path("old"), revisions.source_of(build), build)
     with Machines(place, "abc") as machines:
         settings = machines.settings
         machines.settings = settings.replace(place.path("tree"), old)

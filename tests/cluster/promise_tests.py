@@ -9,7 +9,7 @@ import shutil
 import sys
 
 import releases
-from lab import cluster as local
+from lab import cluster as local, revisions
 from lab.checks import require
 from lab.processes import execute, write
 
@@ -52,10 +52,11 @@ def test_released_tests_of_python_and_the_command_line_pass(place):
 
 def test_released_tests_of_the_c_library_pass(place):
     """They get madkv.h and their fake servers from the release, and each function of madkv.h from this tree."""
-    old, new = local.build_directory(releases.programs(RELEASE)), f"{local.build_directory()}/client"
+    old, new = releases.programs(RELEASE), f"{local.build_directory()}/client"
+    source = revisions.source_of(old)
     flags = execute("pkg-config --cflags --libs check libzmq libsodium libxxhash".split()).succeeded().split()
-    execute(["cc", "-D_GNU_SOURCE", f"-I{old}.source", f"-I{old}", "-o", program := place.path("unit-client"),
-             *(f"{old}.source/tests/unit/{name}.c" for name in C_FILES), f"{new}/libmadkv.so",
+    execute(["cc", "-D_GNU_SOURCE", f"-I{source}", f"-I{old}", "-o", program := place.path("unit-client"),
+             *(f"{source}/tests/unit/{name}.c" for name in C_FILES), f"{new}/libmadkv.so",
              f"{old}/client/libclient.a", f"{old}/client/libclient_core.a", f"{old}/wire/libwire.a",
              *flags]).succeeded()
     require(" T madkv_" not in execute(["nm", program]).succeeded(), "it has the release's own library")

@@ -7,33 +7,20 @@
 """
 
 import contextlib
-import fcntl
 import json
 import os
-import shutil
-import subprocess
 import tarfile
 import unittest.mock
 
 from harness import Skip, nobody
-from lab import cluster as local
-from lab.checks import SANITIZER_ENV, Failure, judged, require
-from lab.processes import read, running, write
+from lab import cluster as local, revisions
+from lab.checks import SANITIZER_ENV, judged, require
+from lab.processes import running
 
 # The released commits, by their record format.
-ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10 = (
-    "d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade", "996026f")
-NEWEST = ALL[-1]
-# Begins the names of their builds, which are not optimized: `tools/bench/measure regress c9a539e` must not find one.
-RELEASED = "released-"
+ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10 = revisions.RELEASES
+NEWEST = revisions.NEWEST
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
-PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
-            "tools/monitor/madkv-monitor")
-LATER_PROGRAMS = ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis", "tools/admin/madkv-admin")
-MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS,
-                 FORMAT_8: ("client/libmadkv.so.0.2.0", *LATER_PROGRAMS[1:]),
-                 FORMAT_9: ("client/libmadkv.so.0.3.0", *LATER_PROGRAMS[1:]),
-                 FORMAT_10: ("client/libmadkv.so.0.4.0", *LATER_PROGRAMS[1:])}
 
 
 def since(release):
@@ -44,66 +31,31 @@ def since(release):
 # -- its programs
 
 def programs(release=FORMAT_3):
-    """The build of a release's programs, as lab.cluster names builds. The first caller builds them, which takes some
-    twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
+    """Returns the build directory of a release, or skips the test if git lacks its source. Only the newest release is
+    optimized, since the tools that compare builds need that one, too."""
     require(release == NEWEST or os.environ.get("MADKV_TIER", "3") == "3",
             f"CI builds only the newest release, and this test needs {release}: give it tier 3 in tests/budget.txt")
-    directory = local.build_directory(RELEASED + release)
-    os.makedirs(os.path.dirname(directory), exist_ok=True)
-    with open(directory + ".lock", "a", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not _is_complete(release, directory):
-            _build(release, directory)
-    return RELEASED + release
+    with _skipping_without_history():
+        return revisions.build_revision(release, revisions.OPTIMIZED if release == NEWEST else revisions.UNOPTIMIZED)
 
 
 def python(build):
     """What Python needs in its environment for the module and the library of a build."""
-    top = local.build_directory(build)
-    return {"PYTHONPATH": os.path.join(top + ".source" if build.startswith(RELEASED) else local.ROOT, "client"),
-            "LD_LIBRARY_PATH": os.path.join(top, "client"), "PYTHONDONTWRITEBYTECODE": "1"}
+    return {**revisions.python_env(local.build_directory(build)), "PYTHONDONTWRITEBYTECODE": "1"}
 
 
 def unpack_source(release, directory, *paths):
     """Writes a release's source, or only these paths of it, into a new directory. Skips the test if git lacks it."""
-    os.makedirs(directory)
-    archive = directory + ".tar"
-    _run(["git", "-C", local.ROOT, "archive", "-o", archive, release, *paths],
-         Skip(f"git has no commit {release} here (no clone, or a shallow one), so its programs cannot be built"))
-    with tarfile.open(archive) as packed:
-        packed.extractall(directory)
-    os.remove(archive)
+    with _skipping_without_history():
+        revisions.unpack(release, directory, *paths)
 
 
-def _is_complete(release, directory):
-    """Whether all programs were built that tests use by now."""
+@contextlib.contextmanager
+def _skipping_without_history():
     try:
-        return read(os.path.join(directory, "complete")).split() == [*PROGRAMS, *MORE_PROGRAMS[release]]
-    except FileNotFoundError:
-        return False
-
-
-def _build(release, directory):
-    source = directory + ".source"
-    for path in (directory, source):   # what an earlier attempt left
-        shutil.rmtree(path, ignore_errors=True)
-    unpack_source(release, source)
-    failure = Failure(f"the programs of {release} cannot be built")
-    _run(["meson", "setup", "-Doptimization=0", directory, source], failure)
-    _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
-    write(os.path.join(directory, "complete"), "\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
-
-
-def _run(command, problem):
-    """Runs a command; raises `problem`, with the last that was said, if it fails."""
-    try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, errors="replace", check=False)
-        said = done.stdout
-    except FileNotFoundError as error:
-        done, said = None, str(error)
-    if done is None or done.returncode != 0:
-        raise type(problem)(f"{problem}: {said[-2000:].strip()}")
+        yield
+    except revisions.UnknownRevision as error:
+        raise Skip(str(error)) from None
 
 
 # -- directories that it made

@@ -99,10 +99,10 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
         load.require_after(began_ns)
         for group in cluster.topology.groups:
             wait_level(cluster, group)
-        for build in (released, new):
+        for name, build in (("released", released), ("new", new)):
             require_programs(cluster, build, release)
             if release != releases.FORMAT_3:   # which has no madkv-admin
-                require_backup(cluster, build, place.path(build))
+                require_backup(cluster, build, place.path(name))
 
 
 def test_released_cluster_is_upgraded_process_by_process_under_load(place):
