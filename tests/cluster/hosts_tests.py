@@ -54,7 +54,7 @@ BAD = [
     ("founded = absent\na m.0 s0.0\n", "absent: No such file"),
     ("founded = cluster.hosts\na m.0 s0.0\n", "has a line `founded` itself"),
     ("run=docker\na m.0 s0.0\n", ":1: run is 'docker'; expected tree or systemd"),
-    ("compatible_with = 0.0.9\na m.0 s0.0\n", ":1: compatible_with is '0.0.9'; expected 0.1.0 or 0.2.0 or 0.3.0 or 0.4.0"),
+    ("compatible_with = 0.0.9\na m.0 s0.0\n", ":1: compatible_with is '0.0.9'; expected 0.1.0 or 0.2.0 or 0.3.0 or 0.4.0 or 0.5.0"),
     ("far_ms = 301\na m.0 s0.0\n", ":1: far_ms is '301'; expected a number from 0 to 300"),
     ("far_ms = 80\nfar_ms = 90\na m.0 s0.0\n", ":2: far_ms is 90, and 80 in a line before; expected one"),
     ("far_ms = 80ms\na m.0 s0.0\n", ":1: far_ms is '80ms'; expected a number from 0 to 300"),

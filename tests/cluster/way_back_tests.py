@@ -89,7 +89,7 @@ def test_last_replica_without_the_setting_closes_the_way_back(place: Place) -> N
     """A server that gets the setting too late still joins its chain, from an empty disk."""
     with place.cluster(1, 1, 3, protocol=local.CHAIN, env={"MADKV_COMPATIBLE_WITH": "0.3.0"}) as cluster:
         run("madkv-server", [*flags_of(cluster, "s0.0"), "--compatible_with", "0.2"]).refused(
-            EXIT_USAGE, "--compatible_with", "'0.2'", "expected 0.1.0 or 0.2.0 or 0.3.0 or 0.4.0")
+            EXIT_USAGE, "--compatible_with", "'0.2'", "expected 0.1.0 or 0.2.0 or 0.3.0 or 0.4.0 or 0.5.0")
         for count, name in enumerate(cluster.servers):
             wait_notices(cluster, "way_back_open", *["way_back_at_risk"] * count)
             wait_features(cluster, name, FEATURES[releases.FORMAT_9])

@@ -79,6 +79,8 @@ enum {
     WIRE_FEATURES_FORMAT_10 = WIRE_FEATURES_FORMAT_9 | WIRE_FEATURE_ORIGIN | WIRE_FEATURE_DOUBT |
                               WIRE_FEATURE_TRIM | WIRE_FEATURE_DATES | WIRE_FEATURE_RENEWALS |
                               WIRE_FEATURE_RANGES | WIRE_FEATURE_HOT_KEYS,
+    /* Commit 8f2b7e6. */
+    WIRE_FEATURES_FORMAT_11 = WIRE_FEATURES_FORMAT_10 | WIRE_FEATURE_ONLY_VOTER,
 };
 
 /* These only say which messages a program understands. No USE names them. */
@@ -89,7 +91,8 @@ enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
     X("0.1.0", WIRE_FEATURES_FORMAT_6) /* the third of that name */                                \
     X("0.2.0", WIRE_FEATURES_FORMAT_8)                                                             \
     X("0.3.0", WIRE_FEATURES_FORMAT_9)                                                             \
-    X("0.4.0", WIRE_FEATURES_FORMAT_10)
+    X("0.4.0", WIRE_FEATURES_FORMAT_10)                                                            \
+    X("0.5.0", WIRE_FEATURES_FORMAT_11)
 
 /* Returns the features that a replica withholds to stay compatible with a release that has these. */
 static inline uint64_t wire_features_after(uint64_t release)
