@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #include "actors/storage/base.h"
+#include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/records/state_record.h"
 #include "server/store/kv_store.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"
@@ -24,7 +26,7 @@
 #include "wire/log/journal.h"
 #include "wire/kv/kv.h"
 
-enum { LOG, IMAGE, FEATURES, SNAPSHOT }; /* whose format number a record has */
+enum { LOG, IMAGE, FEATURES, SNAPSHOT, EXPIRIES }; /* whose format number a record has */
 
 /* What a developer changes to give records a new format number. */
 static const char *const numbers[] = {
@@ -32,11 +34,13 @@ static const char *const numbers[] = {
     [IMAGE] = "IMAGE_FORMAT in smr/applier/image.c",
     [FEATURES] = "IMAGE_FORMAT_FEATURES in smr/applier/image.c",
     [SNAPSHOT] = "MARK_FORMAT in smr/snapshot/snapshot.c",
+    [EXPIRIES] = "WIRE_RECORD_FORMAT_EXPIRIES in wire/log/record.h",
 };
 
-/* The last format numbers that were released, with commit c9a539e. Disks have them, so their lines
- * below stay as they are. */
-static const unsigned released[] = {[LOG] = 4, [IMAGE] = 1, [FEATURES] = 2, [SNAPSHOT] = 1};
+/* The last format numbers that were released. Disks have them, so their lines below stay as they
+ * are. */
+static const unsigned released[] = {
+    [LOG] = 4, [IMAGE] = 1, [FEATURES] = 2, [SNAPSHOT] = 1, [EXPIRIES] = 11};
 
 /* The hash of each record's bytes in each format. */
 static const struct {
@@ -65,6 +69,9 @@ static const struct {
     {"value with a version", 2, 0x73cfd27a7a101ab5},
     {"check in the log", 2, 0x658a0343abfa64ef},
     {"fill in the log", 2, 0x28d7fd3dea768ba3},
+    /* released with 8f2b7e6 */
+    {"record with a hash of its head", 11, 0xe2e595808ac9e76a},
+    {"expiry index", 11, 0xfe0b610ad2d5c7fc},
 };
 
 /* --- the records, with fixed content ------------------------------------------------------ */
@@ -210,6 +217,29 @@ static void write_snapshot_mark(struct wire_writer *out)
     smr_mark_encode(&mark, out);
 }
 
+/* Its value is the shortest that gets that hash. */
+static void write_guarded_record(struct wire_writer *out)
+{
+    uint8_t value[256], record[2 * sizeof value];
+    memset(value, 'v', sizeof value);
+    size_t size = state_record_size(sizeof value, true);
+    state_record_write(span_text("k"), span_of(value, sizeof value), record, size);
+    wire_write_raw(out, span_of(record, size));
+}
+
+/* The table's name, the list of runs amid a merge, and a block with its key. */
+static void write_expiry_index(struct wire_writer *out)
+{
+    uint8_t room[EXPIRY_KEY_BYTES];
+    struct expiry_list list = {.count = 2, .key = "k", .key_size = 1};
+    list.runs[0] = (struct expiry_run){.number = 3, .first = 4, .offset = 13, .end = 6};
+    list.runs[1] = (struct expiry_run){.number = 7, .end = 2, .sources = 1};
+    wire_write_raw(out, span_text(EXPIRY_NAME));
+    expiry_list_encode(&list, out);
+    wire_write_raw(out, expiry_block_key(3, 4, room));
+    expiry_entry_encode((struct smr_expiry){.time_ms = 9000, .key = span_text("k")}, out);
+}
+
 /* --- the state, as a checkpoint leaves it in LMDB ----------------------------------------- */
 
 /* Two pairs, by way of the store that servers have. */
@@ -289,6 +319,8 @@ static const struct {
     {"check in the log", write_check, FEATURES},
     {"fill in the log", write_fill, FEATURES},
     {"mark of a snapshot", write_snapshot_mark, SNAPSHOT},
+    {"record with a hash of its head", write_guarded_record, EXPIRIES},
+    {"expiry index", write_expiry_index, EXPIRIES},
 };
 
 /* The format number that this program writes. */
@@ -302,6 +334,8 @@ static unsigned format_of(int number)
     struct wire_writer out = {0};
     if (number == LOG)
         return WIRE_RECORD_FORMAT;
+    if (number == EXPIRIES)
+        return WIRE_RECORD_FORMAT_EXPIRIES;
     writes[number](&out);
     unsigned format = out.data[1]; /* behind the byte that begins the array */
     wire_writer_free(&out);
