@@ -87,8 +87,10 @@ def test_reader_of_several_pages_ends_although_they_change():
         """)
 
 
-def test_transactions_work_while_released_servers_are_upgraded(place):
-    with place.cluster(1, 2, 1, build=releases.programs(releases.FORMAT_10)) as cluster:
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_10))
+def test_transactions_work_while_released_servers_are_upgraded(place, release):
+    """Servers of format 10 offer neither snapshots nor turns."""
+    with place.cluster(1, 2, 1, build=releases.programs(release)) as cluster:
         for name in cluster.servers:
             holds(CROWD, cluster.manager_addrs, "5")
             upgrade(cluster, name)

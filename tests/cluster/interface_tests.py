@@ -119,7 +119,8 @@ def header_assertions(header, compares_sizes):
         if compares_sizes:
             equal.append((f"sizeof new_{name}", f"sizeof old_{name}"))
     for declaration, name in re.findall(r"^(\w[^;{(\n]*\b(madkv_\w+)\([^;]*;)", text, re.M):
-        yield f"extern __typeof__({name}) {name}; {declaration}"
+        copy = f"old_{name}" if declaration.startswith("typedef ") else name   # C11 allows the same typedef twice
+        yield f"extern __typeof__({name}) {copy}; {declaration}"
     yield from (f'_Static_assert(({new}) == ({old}), "{new}");' for new, old in equal)
 
 
@@ -140,6 +141,7 @@ def test_planted_breaks_of_the_header_are_noticed(place):
     for right, wrong, noticed in (
             ("bool madkv_more(", "bool madkv_has_more(", "madkv_more"),
             ("size_t madkv_in_flight(", "int madkv_in_flight(", "madkv_in_flight"),
+            ("typedef bool madkv_tx_function(", "typedef int madkv_tx_function(", "madkv_tx_function"),
             ("MADKV_OK = 0", "MADKV_OK = 1", "MADKV_IDLE"),
             ("MADKV_CHECK_MAX 64", "MADKV_CHECK_MAX 32", "MADKV_CHECK_MAX"),
             ("bool keys_only;", "bool first, keys_only;", "offsetof(struct madkv_range, keys_only)"),
@@ -162,7 +164,7 @@ def exports(directory):
 def test_shared_library_exports_each_function_of_a_released_header(place, release):
     """Unlike the next test, this one needs no build of the release."""
     header = read(os.path.join(released_client(place, release), "madkv.h"))
-    declared = {f"{name}@MADKV_0" for name in re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header, re.M)}
+    declared = {f"{name}@MADKV_0" for name in re.findall(r"^(?!typedef )[a-z].*?\b(madkv_\w+)\(", header, re.M)}
     require("madkv_open@MADKV_0" in declared, f"{release} declares only {declared}")
     require(not (lost := declared - exports(library_directory())), f"the library lacks {sorted(lost)}")
 

@@ -42,9 +42,10 @@ def test_released_quepaxa_replicas_of_format_9_are_upgraded_under_load(place):
 
 
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
-def test_cluster_of_the_newest_release_is_upgraded_under_load(place, protocol):
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_10))
+def test_cluster_of_a_recent_release_is_upgraded_under_load(place, release, protocol):
     """Managers first with two of the protocols, and servers first with the others."""
-    upgrade_all(place, releases.NEWEST, protocol, protocol in (local.MULTIPAXOS, local.CHAIN), is_small=True)
+    upgrade_all(place, release, protocol, protocol in (local.MULTIPAXOS, local.CHAIN), is_small=True)
 
 
 def test_released_raft_replicas_are_upgraded_under_load(place):
@@ -63,7 +64,7 @@ def test_released_chain_of_format_3_is_upgraded_under_load(place):
     test_released_cluster_that_is_killed_under_load_goes_on_as_this_version=local.MULTIPAXOS,
     test_released_chain_that_is_killed_under_load_goes_on_as_this_version=local.CHAIN,
 )
-@pytest.mark.parametrize("release", [releases.FORMAT_3, releases.NEWEST])
+@pytest.mark.parametrize("release", [releases.FORMAT_3, *releases.since(releases.FORMAT_10)])
 def test_upgrade_after_a_kill(place, protocol, release):
     """Everything dies at once in the middle of much work, three times: the released version goes on, then this one."""
     released = releases.programs(release)
@@ -87,7 +88,7 @@ def wait_back(cluster, away):
     wait_until("back by a snapshot", lambda: figure(cluster, away, "applier.takeovers") > 0, LIMIT_S)
 
 
-@pytest.mark.parametrize("release", [releases.FORMAT_3, releases.NEWEST])
+@pytest.mark.parametrize("release", [releases.FORMAT_3, *releases.since(releases.FORMAT_10)])
 def test_snapshots_pass_between_versions(place, release):
     """From two released replicas to one of this version; then from two of this version to a released one."""
     with place.cluster(managers=1, server_args=SMALL, build=releases.programs(release)) as cluster:

@@ -14,14 +14,18 @@ from lab.checks import require
 from lab.processes import execute, write
 
 RELEASE = os.environ.get("MADKV_RELEASE") or releases.NEWEST
-MODULES = "bytes calls client command dump library lock mirror python python_crowd range shell watch".split()
+MODULES = "bytes calls client command dump function library lock mirror python python_crowd range shell watch".split()
 C_FILES = "client/library_test client/fork_test client/program_test client/fake client/world support/test".split()
 # The released tests that may fail, and why.
 MAY_DIFFER = {
     "test_wheel_installs_from_a_git_url_and_runs_outside_the_tree": "It builds the release's own source.",
     "test_library_says_its_release": "It expects the release's own version number.",
-    "test_waiters_get_the_lock_in_order_for_few_commands": "It expects no error from a scan of one partition of two.",
 }
+if RELEASE in (releases.FORMAT_9, releases.FORMAT_10):
+    MAY_DIFFER |= {
+        "test_waiters_get_the_lock_in_order_for_few_commands":
+            "It expects no error from a scan of one partition of two.",
+    }
 SETTINGS = {}   # that tools/docs/upgrading.md asks of the release's users
 if RELEASE == releases.FORMAT_9:
     SETTINGS = {"MADKV_RENEWAL": "manual", "PYTHONWARNINGS": "ignore:this call is not part"}

@@ -127,7 +127,7 @@ def test_pages_restart_and_resize_by_hand(place):
 @on_debian
 def test_pages_upgrade_the_last_release_under_real_systemd(place):
     """Under load, with one way back. Then the pages that need systemd, or touch its directories, follow."""
-    with DebianMachines(place, "abc", released_package(releases.NEWEST)) as machines:
+    with DebianMachines(place, "abc", released_package(releases.BEFORE_UPGRADE_PAGE)) as machines:
         for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
             os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
             shutil.copy(package, folder)

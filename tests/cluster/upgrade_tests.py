@@ -17,7 +17,7 @@ from access_tests import require_refused
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from keys_tests import call
 from nodes import come_back, die_at, flags_of, run_node
-from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10
+from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
 from lab.checks import figure, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.processes import read
@@ -28,9 +28,12 @@ SPARE_BYTES = 9 << 20   # enough to start with, too little for a second log
 PLACES = ("convert.before", "convert.copied", "convert.after")
 LARGE_PARTS, ACCESS, NOTES, MANAGERS = (1 << bit for bit in (13, 15, 16, 17))   # wire/log/feature.h
 ORIGIN, TRIM, DATES, RENEWALS, RANGES, HOT_KEYS = (1 << bit for bit in (18, 20, 21, 22, 23, 24))
+ONLY_VOTER = 1 << 25
+LASTING_TTLS = 17   # of the directories "indexed"; the TTLs of 8 more pairs end a few seconds after the start
 FEATURES = {   # that the managers and the partitions of these directories use
     "features": (ACCESS | NOTES | MANAGERS, LARGE_PARTS),
     "restored": (ORIGIN | DATES, TRIM | RENEWALS | RANGES | HOT_KEYS),
+    "indexed": (ONLY_VOTER, ONLY_VOTER),
 }
 
 
@@ -47,6 +50,14 @@ def require_features(cluster, of_managers, of_partitions):
         used = figure(cluster, name, "applier.features")
         require(used & features == features, f"{name} uses the features {used:#x}, expected {features:#x} among them")
     require(figure(cluster, "m.0", "map.backup_time_s") > 0, "the managers have forgotten the backup")
+
+
+def require_index(cluster):
+    """The servers have the release's expiry index, and remove exactly the pairs whose TTL ends."""
+    for name in cluster.servers:
+        require(figure(cluster, name, "state.expiry_index_bytes") > 0, f"{name} has no expiry index")
+    wait_until("rid of the expired pairs",
+               lambda: sum(figure(cluster, name, "kv.expiring_records") for name in cluster.servers) == LASTING_TTLS)
 
 
 def wait_logged(cluster, words):
@@ -87,6 +98,10 @@ def wait_logged(cluster, words):
     test_released_raft_replicas_of_format_10_that_were_killed_under_load_are_served=("raft-3", FORMAT_10),
     test_released_chain_of_format_10_that_was_killed_under_load_is_served=("chain-3", FORMAT_10),
     test_released_cluster_that_used_each_feature_of_format_10_is_served=("restored", FORMAT_10),
+    test_released_quepaxa_replicas_of_format_11_that_were_killed_under_load_are_served=("quepaxa-3", FORMAT_11),
+    test_released_chain_of_format_11_that_was_killed_under_load_is_served=("chain-3", FORMAT_11),
+    test_released_cluster_that_used_each_feature_of_format_11_is_served=("indexed", FORMAT_11),
+    test_released_partition_whose_only_voter_got_a_new_disk_is_served=("only-voter", FORMAT_11),
 )
 @in_own_network
 def test_directories(place, name, release):
@@ -97,6 +112,8 @@ def test_directories(place, name, release):
         with made.cluster(place.path("cluster")) as cluster:
             if name == "snapshot":
                 wait_logged(cluster, "from where it was left")
+            if name == "indexed":
+                require_index(cluster)
             made.require_pairs(cluster.client())
             if "lives" in made.manifest["pairs"]:
                 require_life(cluster)
@@ -126,6 +143,7 @@ def test_released_service_without_managers_is_served(place):
     test_backup_of_commit_f13f9c0_is_restored=FORMAT_8,
     test_backup_of_commit_744dade_is_restored=FORMAT_9,
     test_backup_of_commit_996026f_is_restored=FORMAT_10,
+    test_backup_of_commit_8f2b7e6_is_restored=FORMAT_11,
 )
 def test_restore(place, release):
     """A backup of two partitions into one."""
@@ -136,9 +154,10 @@ def test_restore(place, release):
         made.require_pairs(cluster.client())
 
 
-def test_released_backup_of_format_3_brings_back_its_list_of_clients(place):
+@pytest.mark.parametrize("release", releases.since(FORMAT_10))
+def test_released_backup_of_format_3_brings_back_its_list_of_clients(place, release):
     """The new cluster begins with key files that still admit a client that the backup has revoked."""
-    made = releases.Directories("backup-keys", FORMAT_10)
+    made = releases.Directories("backup-keys", release)
     made.unpack(place.directory)
     os.environ.update(releases.keys_in(place.path("old")))
     revoked = place.path("old/keys/revoked.key")

@@ -18,8 +18,9 @@ from lab.checks import Place, end, figure, require, wait_level
 from lab.load import judged_load
 
 CALLS = 50   # after each restart
-NAMES = {releases.FORMAT_9: "0.3.0", releases.FORMAT_10: "0.4.0"}
-FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff}   # that a partition can enable
+NAMES = {releases.FORMAT_9: "0.3.0", releases.FORMAT_10: "0.4.0", releases.FORMAT_11: "0.5.0"}
+# The features that a partition can enable.
+FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff, releases.FORMAT_11: 0x3f7b5ff}
 
 
 def replace(cluster: local.Cluster, name: str, build: str, compatible_with: str = "") -> None:
@@ -56,7 +57,8 @@ def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol
             run("madkv-admin", [*flags, "backup", backup]).succeeded()
             run("madkv-admin", [*flags, "checkpoint"]).succeeded()
             for name in cluster.names:
-                replace(cluster, name, released, NAMES[release])
+                # 0.5.0 refuses its own name, and the earlier releases ignore the setting.
+                replace(cluster, name, released, "" if release == releases.FORMAT_11 else NAMES[release])
                 load.wait(CALLS)
         run("madkv-admin", [*flags, "verify"], build=released).succeeded()
         require_refused(cluster, "s0.0", place.path("nodes/reader.key"))
