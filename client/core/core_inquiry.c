@@ -159,6 +159,24 @@ bool inquiry_spares(const struct group *group, const struct request *request)
            (!group->throttles_small && is_small(request));
 }
 
+/* Behind a throttle, the oldest request has the least time left. If that is less than an answer
+ * takes, sending in order would spend each place on a call that then times out. So the place goes to
+ * the first request with twice that time, which a server requires, too (smr/api/api_queue.c), or else
+ * to the one with most. The others keep their order, and leave as soon as there is room for them. */
+struct request *inquiry_next_ready(const struct client_core *core, const struct group *group)
+{
+    struct request *best = TAILQ_FIRST(&group->ready);
+    if (throttle_limit(&group->throttle, core->now) == THROTTLE_NONE ||
+        inquiry_spares(group, best) || time_left(core, best) >= group->latency)
+        return best;
+    for (struct request *at = best; at != NULL && time_left(core, best) < 2 * group->latency;
+         at = TAILQ_NEXT(at, link)) {
+        if (time_left(core, at) > time_left(core, best))
+            best = at;
+    }
+    return best;
+}
+
 static void note_overload(const struct client_core *core, struct group *group,
                           const struct request *request)
 {

@@ -124,9 +124,9 @@ struct group {
     bool has_founded_slots;    /* the table gives it those of its founding, so a scan need not name them */
     bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
     uint64_t share;            /* that scans and watches expect of it (wire/kv/move.h) */
-    wire_time latency;         /* for hedging: moving average of the time until an answer */
+    wire_time latency;         /* moving average of the time until an answer (hedge_note_answer) */
     wire_time watches_pinged;  /* when the replicas at which watches wait were pinged last */
-    struct request_queue ready;   /* any order */
+    struct request_queue ready;   /* any order; see inquiry_next_ready */
     struct request_queue flight;  /* those to a target, by time of sending */
     struct request_queue turns;   /* reads that were a replica's turn, by `due` */
     struct request_queue watches; /* questions of watches, to any replica, by `due` */
@@ -406,6 +406,8 @@ wire_time group_deadline(const struct client_core *core, const struct group *gro
 bool inquiry_announces(const struct client_core *core, const struct group *group, const struct request *request);
 /* Returns true if the request need not wait for the throttle. */
 bool inquiry_spares(const struct group *group, const struct request *request);
+/* Returns the ready request that is to be sent next; there has to be one. */
+struct request *inquiry_next_ready(const struct client_core *core, const struct group *group);
 /* The request has just gone into FLIGHT. */
 void inquiry_plan(struct client_core *core, struct group *group, struct request *request);
 /* Sends the inquiries that are due. */

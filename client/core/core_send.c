@@ -129,7 +129,7 @@ void group_pump(struct client_core *core, struct group *group)
 {
     session_advance(core, group);
     while (core->now >= send_due(core, group))
-        send_request(core, group, TAILQ_FIRST(&group->ready));
+        send_request(core, group, inquiry_next_ready(core, group));
     inquiry_send(core, group);
     if (core->now >= path_ping_due(&group->path, group_has_requests(group)))
         ping_leader(core, group);

@@ -85,6 +85,51 @@ TEST(test_core_sends_less_to_an_overloaded_server_for_a_while)
     ck_assert_uint_eq(world->send_count, 26);
 }
 
+/* Answers the oldest send, a get. */
+static void answer_get(void)
+{
+    struct sent sent = world_sent_kind(world, WIRE_CALL_READ, 0);
+    world_reply_value(world, &sent, WIRE_KV_GET, NULL);
+    world_expect_done(world, world->dones[0].call, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&sent);
+}
+
+/* Teaches the core that an answer takes about 100 ms, and fills all places of its throttle. */
+static void fill_throttle(void)
+{
+    for (int i = 0; i < 40; i++) {
+        world_call(world, WIRE_KV_GET, "slow", NULL);
+        world_pass(world, 100 * WIRE_MS);
+        answer_get();
+    }
+    world_tell_state(world, WIRE_CALL_QUEUED);
+    for (char key[] = "A"; world->send_count < 15; key[0]++)
+        world_call(world, WIRE_KV_GET, key, NULL);
+}
+
+static const struct {
+    int left_ms[3];    /* of the calls on the keys 0, 1 and 2; 0: no timeout */
+    const char *order; /* in which they leave */
+} BACKLOGS[] = {
+    {{150, 900, 0}, "012"}, /* the first may still succeed */
+    {{20, 900, 0}, "120"},  {{20, 150, 900}, "210"}, {{20, 0, 900}, "120"}, {{20, 40, 30}, "120"},
+};
+
+TEST_EACH(test_throttled_call_gives_way_if_its_timeout_comes_before_its_answer, BACKLOGS)
+{
+    fill_throttle();
+    for (int i = 0; i < 3; i++)
+        world_call_for(world, WIRE_KV_GET, (char[]){(char)('0' + i), 0}, NULL,
+                       BACKLOGS[_i].left_ms[i] * WIRE_MS);
+    for (int i = 0; i < 3; i++) {
+        struct wire_kv_call call;
+        answer_get();
+        ck_assert_uint_eq(world->send_count, 15);
+        wire_kv_call_decode(buf_span(world->sends[14].message.payload), &call);
+        ck_assert_int_eq(call.key.data[0], BACKLOGS[_i].order[i]);
+    }
+}
+
 TEST(test_write_that_was_only_announced_fails_for_certain)
 {
     world_tell_state(world, WIRE_CALL_QUEUED);
