@@ -402,8 +402,10 @@ void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
         inquiry_note_unsent(core, tag);
     struct request *request = request_find(core, tag);
     bool is_last = request != NULL && request_tag_serial(tag) == request->sends.last;
-    if (request != NULL)
+    if (request != NULL) {
         sends_note_unsent(&request->sends, request_tag_serial(tag));
+        request->awaits_copy = false;
+    }
     if (is_last && request->state == REQUEST_AHEAD)
         request_hold(core, request);
     if (is_last && request->state == REQUEST_FLIGHT) {

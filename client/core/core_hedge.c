@@ -5,7 +5,8 @@
  * leadership over. Its answer then names it, and the other requests move there.
  *
  * A copy has the session and number of its write, so the write applies once. The first result ends
- * the call. A refusal of a copy changes nothing: the first send may still succeed.
+ * the call; if it is a copy's, the client withdraws the first send from the leader's queue. A refusal
+ * of a copy ends nothing: the first send may still succeed.
  *
  * So a copy puts its write in doubt, and only the session can end that doubt. An idle session may
  * have ended. The client then hedges with an empty command, so that a leader that is merely slow
@@ -15,7 +16,7 @@
  * leads, which it answers at once. Copies become urgent only while even that goes unanswered. */
 #include "client/core/core_inside.h"
 
-#define GAP_MAX (100 * WIRE_MS) /* between two copies, once each replica has had one */
+#define GAP_MAX (100 * WIRE_MS) /* between two copies, once more are unlikely to help */
 #define IDLE_AFTER WIRE_SECOND  /* a session that no answer has shown for so long may have ended */
 
 /* Far replicas and busy groups answer late, so the delay follows the recent answers. */
@@ -30,6 +31,14 @@ static bool hedges(const struct client_core *core, const struct group *group)
            group->path.replica_count > 1;
 }
 
+/* Returns true if a follower and a leader that answers both have the read. Unlike a write, each
+ * further copy would be carried out, too, by a group that is probably only busy. */
+static bool is_read_twice(const struct group *group, const struct request *request)
+{
+    return request->kind == WIRE_CALL_READ && request->awaits_copy &&
+           group->path.replicas[request->to].probed_since == WIRE_NEVER;
+}
+
 /* The client sends no copies while replicas refuse connections, and marks its ordinary sends instead
  * (hedge_mark). A copy would put the write in doubt, and a stopped partition never ends a doubt. */
 wire_time hedge_deadline(const struct client_core *core, const struct group *group)
@@ -41,7 +50,7 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
         wire_time_max(oldest->sent, group->path.replicas[group->path.target].answered);
     wire_time first = path_silence_end(&group->path, since, delay(core, group));
     wire_time gap = 2 * delay(core, group);
-    if (oldest->copies + 1 >= group->path.replica_count)
+    if (oldest->copies + 1 >= group->path.replica_count || is_read_twice(group, oldest))
         gap = wire_time_max(gap, GAP_MAX);
     return oldest->copies == 0 ? first : wire_time_max(first, oldest->copied_at + gap);
 }
@@ -84,6 +93,7 @@ void hedge_send(struct client_core *core, struct group *group)
         hedge->tag = REQUEST_LEADER_TAG;
     hedge->kind |= WIRE_CALL_HEDGED | (is_urgent ? WIRE_CALL_URGENT : 0);
     request->copied_at = core->now;
+    request->awaits_copy = is_copied;
     core->counters.hedges++;
 }
 

@@ -117,7 +117,7 @@ void inquiry_send(struct client_core *core, struct group *group)
     ask_for_due(core, group, &group->turns);
 }
 
-static void withdraw(struct client_core *core, const struct request *request)
+void inquiry_withdraw_request(struct client_core *core, const struct request *request)
 {
     const struct group *group = request == NULL ? NULL : group_find(core, request->group);
     if (group == NULL || !is_awaited(request, group))
@@ -128,9 +128,9 @@ static void withdraw(struct client_core *core, const struct request *request)
 
 void inquiry_withdraw(struct client_core *core, const struct call *call)
 {
-    withdraw(core, call->request);
+    inquiry_withdraw_request(core, call->request);
     for (uint32_t i = 0; call->scan != NULL && i < call->scan->part_count; i++)
-        withdraw(core, call->scan->parts[i].request);
+        inquiry_withdraw_request(core, call->scan->parts[i].request);
 }
 
 /* --- announcing ------------------------------------------------------------------------------- */

@@ -93,7 +93,8 @@ struct request {
     uint64_t epoch;               /* of the path at that time */
     uint32_t copies;              /* hedged since then, ... */
     wire_time copied_at;          /* ... the last one at this time */
-    bool spread;                  /* that was any replica's turn, not the target */
+    bool awaits_copy;             /* that one is a copy, which has neither an answer nor failed to leave */
+    bool spread;                  /* the send was any replica's turn, not the target */
     bool is_for_leader;           /* a replica that answers reads cannot answer this one */
     bool may_wait;                /* as in struct client_ask; also of the OPEN for such writes */
     uint8_t gap;                  /* of its last send, as in struct wire_command */
@@ -421,6 +422,8 @@ bool inquiry_note_busy(struct client_core *core, struct group *group, struct req
 bool inquiry_waits_on(struct client_core *core, struct group *group, struct request *request);
 /* Tells the servers that they need not begin the call. */
 void inquiry_withdraw(struct client_core *core, const struct call *call);
+/* Likewise of the last send of one request, which may be NULL. */
+void inquiry_withdraw_request(struct client_core *core, const struct request *request);
 
 /* --- core_hedge.c --- */
 /* When the next copy is due; WIRE_NEVER: none is. */

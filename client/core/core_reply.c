@@ -91,6 +91,8 @@ static void on_ok(struct client_core *core, const struct answer *answer)
         answer->group->sessions[answer->request->may_wait].seen = core->now;
     if (answer->last && answer->request->watch == NULL)
         hedge_note_answer(core, answer->group, answer->request);
+    if (answer->reply.kind == PATH_OF_COPY)
+        inquiry_withdraw_request(core, answer->request);
     if (answer->last && answer->request->spread)
         path_note_read(&answer->group->path);
     if (answer->last && !answer->request->spread && answer->reply.from == answer->group->path.target)
@@ -381,6 +383,7 @@ void reply_receive(struct client_core *core, struct group *group, wire_replica h
     }
     if (request->state == REQUEST_FLIGHT || request->state == REQUEST_AHEAD)
         sends_note_answer(&request->sends, serial, answer.reply.status);
+    request->awaits_copy &= answer.reply.kind != PATH_OF_COPY;
     answer.last = request->state == REQUEST_FLIGHT && serial == request->sends.last;
     if (!order_take_reply(core, request, serial, answer.reply.status))
         take_answer(core, &answer);

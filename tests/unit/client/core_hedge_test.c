@@ -196,3 +196,45 @@ TEST(test_core_asks_the_leader_with_the_first_copy)
     ck_assert_uint_eq(world->questions, 1);
     ck_assert_uint_eq(world->question.to.replica, first.to.replica);
 }
+
+/* Returns the first copy of a get, which is then `first`. */
+static struct sent copy_get(void)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    world_reply_value(world, &first, WIRE_KV_PUT, NULL);
+    world_expect_done(world, put, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&first);
+    world_call(world, WIRE_KV_GET, "k", NULL);
+    first = world_sent_kind(world, WIRE_CALL_READ, 0);
+    world_until_send(world);
+    return world_sent_kind(world, WIRE_CALL_READ | WIRE_CALL_HEDGED, 0);
+}
+
+TEST_LOOP(test_core_puts_the_next_copy_of_a_read_off_while_two_live_replicas_have_it, 0, 4)
+{
+    enum { BOTH_BUSY, LEADER_SILENT, COPY_REFUSED, COPY_UNSENT };
+    struct sent copy = copy_get();
+    const wire_time copied_at = world->now;
+    if (_i != LEADER_SILENT)
+        world_name_leader(world, first.to.replica, 1);
+    if (_i == COPY_REFUSED)
+        world_reply(world, &copy, WIRE_STATUS_NOT_LEADER);
+    if (_i == COPY_UNSENT)
+        world_unsent(world, &copy);
+    world_until_send(world);
+    ck_assert_int_eq(world->now - copied_at, (_i == BOTH_BUSY ? 10 : 2) * CLIENT_HEDGE_AFTER);
+    sent_free(&copy);
+}
+
+TEST(test_core_withdraws_a_read_from_the_leader_once_a_follower_has_answered_it)
+{
+    struct sent copy = copy_get();
+    struct wire_inquiry asked;
+    world_reply_value(world, &copy, WIRE_KV_GET, NULL);
+    world_expect_done(world, put + 1, CLIENT_OK, CLIENT_REASON_NONE);
+    struct wire_reader in = wire_reader_of(buf_span(world->inquiry.message.payload));
+    ck_assert(wire_inquiry_next(&in, &asked));
+    ck_assert(asked.tag == first.message.request.tag && asked.left_ms == 0);
+    ck_assert_uint_eq(world->inquiry.to.replica, first.to.replica);
+    sent_free(&copy);
+}
