@@ -87,4 +87,5 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("merge: takes the checkpoint's space", MERGE, "atomic_load(&self->kept_bytes) + ", "", "unit-runs"),
     ("scans: skipped records are not verified", "actors/storage/base_read.c",
      "at->record.mv_size < self->interface.page_bytes / 2", "false", "unit-runs"),
+    ("cold get reads the pages around its pair", "actors/storage/base.c", " | MDB_NORDAHEAD", "", "unit-cold"),
 ]
