@@ -24,4 +24,5 @@ LEASE_MUTANTS: list[tuple[str, ...]] = [
      "&self->history, WIRE_EVENT_PUT,", "simulator"),
     ("queued transactions go on for a silent partition", "server/coordinator/conductor_wait.c", "state <= PART_ASKED",
      "state == PART_ASKED", "unit-conductor"),
+    ("a program cannot make them manual", "client/madkv_lease.c", "kv->is_manual = is_manual;", "", "unit-library"),
 ]]

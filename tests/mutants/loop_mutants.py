@@ -127,4 +127,6 @@ LOOP_MUTANTS: list[tuple[str, ...]] = [
      "head.expiry != 0 && head.expiry <= part->log_time_ms", "false", "unit-admin"),
     ("TTL: dump takes the expiry for it", "tools/admin/backup/merge.c", "head.expiry - now_ms", "head.expiry",
      "unit-admin"),
+    ("loader replaces a key that has changed since its read", "client/cli/loader.c", "&same, seen != NULL,",
+     "&same, seen != NULL && !replaces,", "unit-library"),
 ]
