@@ -12,4 +12,8 @@ ACTIVITY_MUTANTS: list[tuple[str, ...]] = [
     ("activity: deletes push orders out of the log", "smr/api/audit.c", "may_say(&self->deletes,",
      "may_say(&self->orders,",
      "unit-activity"),
+    ("activity: slow call hides its wait for other partitions", ACTIVITY, "(uint64_t)call->others", "0",
+     "unit-activity"),
+    ("activity: log omits the orders to the managers", "manager/order_text.c", "write_order(body, out);", ";",
+     "unit-manager"),
 ]

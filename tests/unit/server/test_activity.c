@@ -131,6 +131,27 @@ TEST_LOOP(test_viewer_with_a_prefix_sees_no_other_client_and_no_other_key, 0, 2)
     ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "c0", WIRE_SLOW_QUEUE), _i == 0 ? 200 : 400);
 }
 
+TEST(test_slow_call_tells_how_long_it_waited_for_each_cause)
+{
+    const struct wire_client client = client_of(0);
+    struct buf *body =
+        wire_kv_call_to_buf(&(struct wire_kv_call){.op = WIRE_KV_GET, .key = span_text("k")});
+    const struct smr_ended_call ended = {.client = &client,
+                                         .body = buf_span(body),
+                                         .queue = 10 * WIRE_MS,
+                                         .others = 20 * WIRE_MS,
+                                         .agreement = 30 * WIRE_MS,
+                                         .apply = 40 * WIRE_MS};
+    smr_activity_note(activity, now, &ended, &out);
+    look("");
+    ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "k", WIRE_SLOW_TOTAL), 100);
+    ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "k", WIRE_SLOW_QUEUE), 10);
+    ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "k", WIRE_SLOW_OTHERS), 20);
+    ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "k", WIRE_SLOW_AGREEMENT), 30);
+    ck_assert_uint_eq(told(WIRE_ACTIVITY_SLOW_CALL, "k", WIRE_SLOW_APPLY), 40);
+    buf_unref(&body);
+}
+
 TEST_LOOP(test_transaction_counts_its_failed_guard_or_else_its_deletes, 0, 2)
 {
     static struct wire_check check;
