@@ -29,4 +29,6 @@ SNAPSHOT_MUTANTS: list[tuple[str, ...]] = [
     ("functions: write drops an earlier TTL", "client/transaction/tx_write.c", "next->life = last->life;",
      "(void)last;", UNIT),
     ("functions: commit jumps the queue", RETRY, "    yield_at(self, &self->run.reads);\n", "", UNIT),
+    ("functions: contenders have no limit", "server/machine/kv_contenders.c", "self->count == WIRE_CONTENDERS_MAX",
+     "false", UNIT),
 ]

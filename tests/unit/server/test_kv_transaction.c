@@ -2,6 +2,7 @@
  * turns. */
 #include <stdio.h>
 #include "client/transaction/tx.h"
+#include "server/machine/kv_contenders.h"
 #include "tests/unit/server/two_machines.h"
 #include "tests/unit/support/test.h"
 #include "wire/base/random.h"
@@ -427,6 +428,20 @@ TEST(test_few_calls_of_a_crowd_wait_and_a_dead_crowd_is_soon_gone)
     pass_log_time(1500);
     ck_assert_uint_eq(two_figure(SOURCE, "kv.contenders"), 0);
     wire_writer_free(&body);
+}
+
+TEST(test_contender_beyond_the_limit_is_told_to_ask_again_later)
+{
+    struct kv_contenders contenders = {0};
+    struct wire_turn_answer answer;
+    for (uint64_t key = 0; key < WIRE_CONTENDERS_MAX; key++)
+        kv_contenders_ask(&contenders, &(struct wire_turn){span_of(&key, sizeof key), key, 250}, 1,
+                          &answer);
+    const struct wire_turn further = {span_of(&(uint64_t){0}, sizeof(uint64_t)), UINT64_MAX, 250};
+    ck_assert(kv_contenders_ask(&contenders, &further, 1, &answer));
+    ck_assert(!answer.is_granted && answer.pause_ms > 0);
+    ck_assert_uint_eq(contenders.count, WIRE_CONTENDERS_MAX);
+    kv_contenders_tend(&contenders, UINT64_MAX);
 }
 
 TEST_LOOP(test_notice_and_timeout_name_the_key, 0, 2)
