@@ -20,6 +20,14 @@ static struct smr_traits describe(struct span body)
 
 static const struct smr_machine_ops machine = {.describe = describe};
 
+static uint8_t removed; /* the client whose key is no longer listed; 0: none */
+
+static bool judge(const void *context, struct wire_client *client)
+{
+    (void)context;
+    return removed == 0 || client->bytes[0] != removed;
+}
+
 /* The effects are those of this round alone. */
 static void feed(struct wire_message m)
 {
@@ -32,6 +40,8 @@ static void lead(uint32_t calls_max)
 {
     struct smr_config config = stand_config(3);
     config.api_calls_max = calls_max;
+    config.admission.judge = judge;
+    removed = 0;
     stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     feed(FROM(PROPOSER, 0, LEADERSHIP, .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
     stand_pass(stand, WIRE_SECOND);
@@ -199,6 +209,16 @@ TEST_LOOP(test_queued_call_that_would_be_in_vain_never_begins, 0, 4)
     finish(open, 0);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
     ck_assert_uint_eq(stand_figure(stand, "api.queued_bytes"), 0);
+}
+
+TEST(test_queued_write_never_begins_once_its_key_is_removed)
+{
+    const uint64_t open = lead_and_fill();
+    put('b', 2, 1);
+    removed = 'b';
+    finish(open, 0);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
+    ck_assert_uint_eq(stand_figure(stand, "api.queued_calls"), 0);
 }
 
 TEST(test_call_gives_way_if_its_timeout_comes_before_its_result)
