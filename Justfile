@@ -185,25 +185,25 @@ coverage *args:
 [group('5 measure'), no-exit-message]
 bench-quick *args:
     @tools/build rel
-    @exec tools/bench/measure quick "$@"
+    @exec tools/bench/publish --print quick "$@"
 
-# measure rf 1, 3 and 5, workloads A, C and W, 1 to 100 clients, as a markdown table
+# measure rf 1, 3 and 5, workloads A, C and W, 1 to 100 clients, as markdown: rates, flushes, processor time
 [group('5 measure'), no-exit-message]
 bench-table seconds='5' runs='3' *rest:
     @tools/build rel
-    @exec tools/bench/measure table "$@"
+    @exec tools/bench/publish --print table "$@"
 
 # measure the four protocols in turn, as markdown: writes, reads, latencies, bytes sent, more replicas
 [group('5 measure'), no-exit-message]
 bench-protocols seconds='5' runs='3' *rest:
     @tools/build rel
-    @exec tools/bench/measure protocols "$@"
+    @exec tools/bench/publish --print protocols "$@"
 
 # measure transfers between two accounts, over two partitions and within one, beside plain writes
 [group('5 measure'), no-exit-message]
 bench-transfers seconds='1' runs='3' *rest:
     @tools/build rel
-    @exec tools/bench/measure transfers "$@"
+    @exec tools/bench/publish --print transfers "$@"
 
 # measure calls while a link between two machines is cut or full, with each protocol
 [group('5 measure'), no-exit-message]
@@ -295,7 +295,7 @@ monitor-picture *args:
     @tools/build rel
     @exec tools/monitor/screenshot "$@"
 
-# measure all figures of the pages, and write them into the pages and their plot (installs other stores)
+# measure all rates of the pages, and write them into the pages and their plots (installs other stores; --print PART only prints)
 [group('6 pages'), no-exit-message]
 bench-pages *args:
     @tools/build rel

@@ -4,17 +4,15 @@ import contextlib
 import io
 import itertools
 import os
-import runpy
 import shutil
 import signal
 import subprocess
 import sys
-import types
 from unittest import mock
 
 from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, TOOL_TIMEOUT_S, Skip, output_of, run, run_tool,
                      running_tool, smaller_tool, tool_module)
-from lab import cluster as local, measured, profiling, rounds, shares, slices, turns
+from lab import cluster as local, measured, profiling, rounds, shares
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
 from lab.processes import children, execute, read, write
 
@@ -65,9 +63,9 @@ def test_flushes_are_counted_exactly(place):
 def test_a_measured_run_asks_the_disk_for_every_commit(_place):
     """A flush a commit (two where something is promised); none for reads."""
     library()
-    with measured.Measured(rf=3, env=SANITIZER_ENV) as cluster:
-        writes = cluster.bench("w", 4, 1)
-        reads = cluster.bench("c", 4, 1)
+    with measured.warm(rf=3, env=SANITIZER_ENV) as cluster:
+        loads = {workload: rounds.bench(1, workload, 4) for workload in "wc"}
+        writes, reads = rounds.table({"a": cluster}, loads, 1, turns=2)["a"].values()
     require(writes["ops"] > 0 and writes["commits_per_s"] > 0, f"{writes}")
     require(0.95 <= writes["flushes_per_commit"] <= 1.2, f"{writes['flushes_per_commit']} a commit")
     require(reads["ops"] > 0 and reads["flushes_per_s"] * reads["seconds"] < 50, f"{reads}")
@@ -75,68 +73,76 @@ def test_a_measured_run_asks_the_disk_for_every_commit(_place):
 
 
 def test_a_measured_cluster_with_credentials_has_its_records_and_admits_no_stranger(_place):
-    """And the key is gone with the cluster."""
+    """And the next cluster does not get its key."""
     with measured.Measured(rf=1, records=1500, credentials=True, env=SANITIZER_ENV) as cluster:
         reads = cluster.bench("c", 2, 0.2)
-        stranger = execute(cluster.command("madkv-client", "get", "k"), env={"MADKV_KEY_FILE": ""},
-                           timeout=TOOL_TIMEOUT_S)
+        stranger = execute(local.Cluster.command(cluster, "madkv-client", "get", "k"), timeout=TOOL_TIMEOUT_S)
     require(reads["ops"] > 0 and reads["records"] == 1500 and reads["missing"] == 0, f"{reads}")
     require(stranger.status != 0 and "key" in stranger.stderr, stranger.stderr)
     require("MADKV_KEY_FILE" not in os.environ, "the key is still in use")
 
 
-def test_rows_take_turns_and_the_page_gets_their_medians_and_spread(_place):
-    """Each run starts its row afresh."""
-    started, rates = [], iter([1234, 100, 1111, 110, 1358, 50])
+def scripted_turn(ops, cpu_after_s=0, **fields):
+    """A result of rounds.take_turn."""
+    return {"ops": ops, "seconds": 1, "cpu_s": 2, "cpu_after_s": cpu_after_s, "max_us": 9, "records": 1,
+            "histogram": f"UPDATE 9 {ops}\n", **fields}
 
-    def start(name):
-        return lambda: contextlib.nullcontext(started.append(name))
-    found = turns.medians({"a": start("a"), "b": start("b")}, {"x": lambda _: {"tput": next(rates)}}, 3)
-    require(started == ["a", "b"] * 3 and [row["x"]["tput"] for row in found.values()] == [1234, 100], f"{found}")
-    pages = types.SimpleNamespace(**runpy.run_path(os.path.join(local.ROOT, "tools", "bench", "pages.py")))
+
+@contextlib.contextmanager
+def scripted(result):
+    """Stores need no processes, and each turn has the result of that function. Yields a load of 6 s."""
+    with mock.patch.object(rounds, "take_turn", lambda _, turn: result(turn)), mock.patch.object(rounds, "wait_idle"):
+        yield rounds.Load(6, None)
+
+
+def publishing_tool():
+    """tools/bench/publish as a module."""
+    sys.path.append(os.path.join(local.ROOT, "tools", "bench"))   # as when it is run, for its modules
+    return tool_module("bench/publish")
+
+
+def test_rows_take_turns_and_the_page_gets_their_medians_and_spread(_place):
+    """They change places from round to round."""
+    order, rates = [], {"a": iter([1234, 1111, 1358]), "b": iter([100, 110, 50])}
+    with scripted(lambda turn: order.append(turn.store) or scripted_turn(next(rates[turn.store]))) as load:
+        found = rounds.table({"a": "a", "b": "b"}, {"x": load}, 3, turns=1)
+    require("".join(order) == "abbaab" and [row["x"]["tput"] for row in found.values()] == [1234, 100], f"{found}")
+    pages = publishing_tool().pages
     require(pages.spread(found) == "spread 30 % (50 %)", pages.spread(found))
     shown = [pages.rounded(value) for value in (0, 0.0934, 0.996, 9.96, 1234, 181354)]
     require(shown == ["0", "0.093", "1.0", "10", "1,200", "180,000"], f"{shown}")
 
 
-def scripted_turn(ops, cpu_after_s=0):
-    """A result of rounds.take_turn."""
-    return {"ops": ops, "seconds": 1, "cpu_s": 2, "cpu_after_s": cpu_after_s, "max_us": 9, "records": 1,
-            "histogram": f"UPDATE 9 {ops}"}
-
-
 def test_rounds_cancel_a_drift_and_count_work_after_the_load(_place):
     """The machine slows to less than half. The stores answer equally fast, but one puts work off."""
     speeds = itertools.count(1000, -10)
-    loads = {name: rounds.Load(name, "w", 1, 6) for name in ("a", "late", "b")}
-    with mock.patch.object(rounds, "take_turn", lambda load, *_, seed: scripted_turn(next(speeds), load.store == "late")):
-        cells = rounds.compare(loads, 3)
+    with scripted(lambda turn: scripted_turn(next(speeds), turn.store == "late")) as load:
+        cells = rounds.compare({name: (name, load) for name in ("a", "late", "b")}, 3)
     require([cell["tput"] for cell in cells.values()] == [735, 735 / 1.5, 735], f"{cells}")
     require([run["tput"] for run in cells["a"]["runs"]] == [765, 735, 705], f"{cells}")
 
 
 def test_rounds_count_a_rare_stall_of_a_sustained_load(_place):
     """The median run has none."""
-    with mock.patch.object(rounds, "take_turn", lambda *_, seed: scripted_turn(10 if seed == 5 else 100)):
-        cell = rounds.compare({"a": rounds.Load(None, "w", 1, 6)}, 3, is_sustained=True)["a"]
+    with scripted(lambda turn: scripted_turn(10 if turn.seed == 5 else 100)) as load:
+        cell = rounds.compare({"a": (None, load)}, 3, is_sustained=True)["a"]
     require(cell["tput"] == 95, f"{cell}")
 
 
 def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(place):
     """Equal rows are no reason to refuse."""
-    sys.path.append(os.path.join(local.ROOT, "tools", "bench"))   # as when it is run, for its modules
-    tool = tool_module("bench/publish")
+    tool = publishing_tool()
     for path in (tool.FRONT_PAGE, tool.BENCH_PAGE, tool.PLOT):
         os.makedirs(os.path.dirname(place.path(path)), exist_ok=True)
         write(place.path(path), read(os.path.join(local.ROOT, path)))
 
     def publish(spread, keyed_rate, measures=True):
         def cell(rate):
-            return turns.median_run([rounds.add_up([scripted_turn(round(rate * share))]) for share in (1, 1, 1 + spread)])
+            return rounds.median_run([rounds.add_up([scripted_turn(round(rate * share))]) for share in (1, 1, 1 + spread)])
         tool.json_of = lambda *_: {store: {point: cell(keyed_rate if "credentials" in store else 1000)
                                            for point, _ in tool.pages.point_names("acw")} for store in tool.pages.STORES}
         with contextlib.redirect_stderr(io.StringIO()) as said:
-            is_written = tool.publish(tool.Run(5, 3, {}, place.directory, measures), "stores")
+            is_written = tool.publish("stores", place.directory, measures)
         require(said.getvalue().count("\n") == (not is_written), said.getvalue())
         return said.getvalue() or read(place.path(tool.FRONT_PAGE))
     require("vary too much to show what" in publish(0.15, 1200), "noise is a headline")
@@ -145,6 +151,14 @@ def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(p
     require("spread of 56.0 %" in publish(0.56, 600), "not refused")
     require("spread of 56.0 %" in publish(0, 600, measures=False), "the results are lost")
     require(read(place.path(tool.FRONT_PAGE)) == page, "a refused table changed the page")
+
+
+def test_each_part_has_its_mark_on_its_page(_place):
+    """A missing one would show only after the part's measurement."""
+    tool = publishing_tool()
+    for name, part in tool.PARTS.items():
+        if part.page:
+            tool.pages.fill(read(os.path.join(local.ROOT, part.page)), name, "")
 
 
 def test_shares_of_a_processor_are_refused_in_one_line_without_cgroups(_place):
@@ -179,58 +193,44 @@ def test_limits_are_measured_and_leave_nothing(place):
 def test_protocols_are_compared_in_every_cell(_place):
     """A figure in each, and whoever sends least for a write sends far less than the busiest."""
     library()
-    command = smaller_tool("bench/measure", "TABLE_CLIENTS = (10,)", "protocols", "1", "1")
+    command = smaller_tool("bench/publish", "CLIENTS = (10,)", "--print", "protocols", "1", "1")
     output = execute(command, joined=True, timeout=TOOL_TIMEOUT_S).succeeded()
     columns = 5 if IS_NIGHTLY else 2
     rows = [[cell.strip() for cell in line.strip("| ").split("|")] for line in output.splitlines()
             if line.startswith(("| multipaxos", "| chain", "| raft", "| quepaxa"))]
-    require(len(rows) == 3 * 8 + 4 and all(len(row) == columns for row in rows[:-4]), output)
+    require(len(rows) == 3 * 8 + 4 and all(len(row) == columns for row in rows), output)
+    rows = [[cell for cell in row if cell != "-" or not row[0].endswith("rf 1")] for row in rows]
+    require(all(len(row) > 1 for row in rows), output)
     require(all(cell[0].isdigit() and not cell.startswith("0 ") for row in rows for cell in row[1:]), output)
-    for row in rows[16:24]:
+    for row in rows[-8:]:
         for cell in row[1:]:
             sent = [int(word.replace(",", "")) for word in cell.split(", ")]
             require(len(sent) == int(row[0][-1]) and sent[0] > 2 * sent[-1] > 0, f"{row}")
 
 
-class Scripted:
-    """Stands for a cluster. Each slice takes 0.2 s and 3,300 us of processor time, and has the next histogram."""
-
-    def __init__(self, name, turns, histograms):
-        self.name, self.turns, self.histograms = name, turns, iter(histograms)
-
-    def bench(self, workload, clients, seconds, flag, path):
-        """As Measured.bench."""
-        require((workload, clients, seconds, flag) == ("a", 10, 0.2, "--histogram"), f"{workload} {clients} {seconds}")
-        self.turns.append(self.name)
-        lines = next(self.histograms)
-        with open(path, "w", encoding="utf-8") as file:
-            file.write("# madkv-histogram 1\n" + "".join(f"{kind} {us} {count}\n" for kind, us, count in lines))
+def test_turns_add_up_to_one_run(_place):
+    """A stall in one turn of five shows in the 99th percentile, if it holds more than 1 % of all calls."""
+    def turn(*lines):
         ops = sum(count for _, _, count in lines)
-        return {"seconds": seconds, "ops": ops, "clients": clients, "cpu_us_per_op": 3300 / ops}
+        histogram = "# madkv-histogram 1\n" + "".join(f"{kind} {us} {count}\n" for kind, us, count in lines)
+        return scripted_turn(ops, seconds=0.25, answered=ops + 20, histogram=histogram,
+                             counts={"commits": 100, "flushes": 150, "s0.0": 600})
+    even = turn(("READ", 90, 100), ("UPDATE", 90, 50), ("UPDATE", 700, 50))
+    for late, p99_us in ((9, 700), (10, 5000)):
+        found = rounds.add_up([even, even, turn(("READ", 90, 100 - late), ("READ", 5000, late)), even, even])
+        expected = {"tput": 720, "p50_us": 90, "p99_us": p99_us, "cpu_us_per_op": 10_000, "commits_per_s": 360,
+                    "flushes_per_s": 540, "flushes_per_commit": 1.5, "sent_bytes_per_op": {"s0.0": 3}}
+        require(found.items() >= expected.items(), f"{found}")
 
 
-def test_slices_take_turns_and_add_up_to_one_run(_place):
-    """A stall in one slice of five shows in the 99th percentile, if it holds more than 1 % of all calls."""
-    even = [("READ", 90, 100), ("UPDATE", 90, 50), ("UPDATE", 700, 50)]
-    for number, order in ((0, "ABBAABBAAB"), (1, "BAABBAABBA")):
-        turns = []
-        clusters = [Scripted(name, turns, [even, even, [("READ", 90, 100 - late), ("READ", 5000, late)], even, even])
-                    for name, late in (("A", 9), ("B", 10))]
-        found = [{name: round(value, 3) for name, value in figures.items()}
-                 for figures in slices.take_turns(clusters, "a", 10, 1, number)]
-        require("".join(turns) == order, f"{turns}")
-        cpu = round(5 * 3300 / (900 + 5 * 160), 3)
-        require(found == [{"tput": 900, "p99_us": p99, "cpu_us_per_op": cpu} for p99 in (700, 5000)], f"{found}")
-
-
-def test_slices_know_how_many_calls_the_benchmark_does_not_count(_place):
+def test_rounds_know_how_many_calls_the_benchmark_does_not_count(_place):
     """A lone writer makes its first calls, and then exactly those that count."""
     with measured.Measured(rf=1, env=SANITIZER_ENV) as cluster:
         cluster.bench("c", 1, LIMIT_S, "--ops", "1")  # loads the records
         before = figure(cluster, "s0.0", "applier.applied_commands")
-        counted = cluster.bench("w", 1, LIMIT_S, "--ops", "50")["ops"]
+        done = cluster.bench("w", 1, LIMIT_S, "--ops", "50")
         applied = figure(cluster, "s0.0", "applier.applied_commands") - before
-    require((counted, applied) == (50, 50 + slices.FIRST_CALLS), f"{counted} calls counted, {applied} applied")
+    require(done["ops"] == 50 and applied == done["answered"] == 50 + rounds.FIRST_CALLS, f"{applied} applied: {done}")
 
 
 def test_regress_compares_a_build_with_itself(_place):
@@ -246,7 +246,7 @@ def test_regress_compares_a_build_with_itself(_place):
 
 def test_measuring_leaves_nothing_behind(_place):
     """Interrupted in the middle."""
-    with running_tool("bench/measure", "quick") as process:
+    with running_tool("bench/publish", "--print", "quick") as process:
         wait_until("measuring", lambda: children(process.pid, "madkv-bench"))
         servers = children(process.pid, "madkv-server")
         process.send_signal(signal.SIGINT)
@@ -272,7 +272,7 @@ def test_limits_interrupted_leave_nothing(_place):
         for pid in children(process.pid, "madkv-limits"):
             found.extend(path for path in files_of(pid) if "/madkv-limits-" in path)
         return found
-    with running_tool("bench/measure", "quick") as process:
+    with running_tool("bench/publish", "--print", "quick") as process:
         wait_until("measuring", measuring)
         process.send_signal(signal.SIGINT)
         output_of(process, 128 + signal.SIGINT)
@@ -304,7 +304,9 @@ def test_measure_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
     for words, named in (((), "''"), (("fast",), "'fast'"), (("quick", "x"), "too many: 'x'"),
                          (("table", "0"), "seconds is '0'"),
-                         (("protocols", "x"), "seconds is 'x'"), (("protocols", "1", "2", "3"), "too many: '3'"), (("regress", "rel"), "build B is missing"),
+                         (("protocols", "x"), "seconds is 'x'"), (("protocols", "1", "2", "3"), "too many: '3'")):
+        run_tool("bench/publish", "--print", *words).refused(EXIT_USAGE, named)
+    for words, named in (((), "''"), (("fast",), "'fast'"), (("regress", "rel"), "build B is missing"),
                          (("profile", "g"), "wload is 'g'"), (("profile", "a", "10", "2"), "rf is '2'")):
         run_tool("bench/measure", *words).refused(EXIT_USAGE, named)
     run_tool("bench/measure", "regress", "no-such-thing", "rel").refused(EXIT_FAILED, "no-such-thing")
@@ -326,9 +328,9 @@ def test_another_store_is_measured_like_this_one(_place):
         raise Skip(f"no library for it: {error}") from None
     sys.path.append(os.path.join(local.ROOT, "tools", "rivals"))   # as when it is run, for its modules
     rivals = tool_module("rivals/run")
-    rivals.CLIENTS, rivals.RECORDS = (1, 100), 2000
+    rivals.RECORDS = 2000
     with contextlib.redirect_stdout(io.StringIO()) as said:
-        rivals.rivals(1, 1, ["craft"])
+        rivals.rivals(0.6, 1, ["craft"])
     row = next(line for line in said.getvalue().splitlines() if line.startswith("| craft"))
-    figures = [float(cell.split()[0].replace(",", "")) for cell in row.split("|")[2:-1]]
+    figures = [float(cell.split()[0].replace(",", "")) for cell in row.split("|")[2:-2]]  # not the disk's flushes
     require(len(figures) == 7 and min(figures) > 0, f"not a figure a point: {row}")

@@ -1,13 +1,13 @@
 """Turns the results of tools/bench/publish into the tables of the pages, and into their plots.
 
 A page marks each table with `<!-- measured: NAME -->` and `<!-- end -->`. Each function here that takes results
-returns the text between two such marks.
+returns the text between two such marks, or the text that a recipe prints.
 """
 
 import math
 import re
 import statistics
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 Results = Mapping[str, Any]
@@ -23,6 +23,7 @@ STORES = {  # as tools/rivals/run names them: as the pages do
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
 }
+VARIANTS = {"madkv-builtin": "with `--peer_sockets builtin`", "madkv-1": "with 1 replica", "madkv-5": "with 5 replicas"}
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
 SPREAD_MAX = 0.2  # of a table's typical cell: beyond it, the runs of cells that differ by a factor of 1.5 can overlap
 
@@ -44,6 +45,13 @@ def table(head: Sequence[str], rows: Iterable[Sequence[str]], caption: str) -> s
     """Markdown, with the caption below."""
     lines = ["| " + " | ".join(row) + " |" for row in (head, *rows)]
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:], "", caption])
+
+
+def grid(title: str, rows: Results, cell: Callable[[Results], str], caption: str) -> str:
+    """A table with a cell for each run. The first row has all columns."""
+    columns = list(next(iter(rows.values())))
+    return table([title, *columns], ([label, *(cell(row[column]) if column in row else "-" for column in columns)]
+                                     for label, row in rows.items()), caption)
 
 
 def rounded(value: float) -> str:
@@ -76,16 +84,21 @@ def typical_spread(rows: Results) -> float:
 
 def spread(rows: Results) -> str:
     """Says the spread of the typical cell, and of the worst."""
+    if all(len(cell["runs"]) == 1 for row in rows.values() for cell in row.values()):
+        return "one run shows no spread"
     worst = max(cell_spread(cell) for row in rows.values() for cell in row.values())
     return f"spread {100 * typical_spread(rows):.0f} % ({100 * worst:.0f} %)"
 
 
-def checked_spread(rows: Results) -> str:
-    """As `spread`, or raises TooNoisy. The rule ignores how close the rows are, since some are truly equal."""
+def check_spread(rows: Results) -> None:
+    """Raises TooNoisy. The rule ignores how close the rows are, since some are truly equal."""
     if (typical := typical_spread(rows)) > SPREAD_MAX:
         raise TooNoisy(f"its spread of {100 * typical:.1f} % hides its differences; "
                        f"expected at most {100 * SPREAD_MAX:.0f} %")
-    return spread(rows)
+
+
+def medians(rows: Results, runs: int, seconds: float) -> str:
+    return f"Medians of {runs} runs of {seconds:g} s; {spread(rows)}"
 
 
 def differ(one: Results, other: Results, rows: Results) -> bool:
@@ -133,9 +146,17 @@ def rivals(stores: Results, caption: str) -> str:
         return rounded(run["disk_flushes"] / run["seconds"]) if "disk_flushes" in run else "not counted"
     points = point_names("acw")
     return table(["workload, clients", *(name for _, name in points), "longest update, ms", "flushes/s"],
-                 ([label, *(with_p99(stores[store][key]) for key, _ in points),
-                   longest_ms(stores[store]["w100"]), flushes(stores[store]["w100"])]
-                  for store, label in STORES.items()), caption)
+                 ([{**STORES, **VARIANTS}[store], *(with_p99(row[key]) for key, _ in points),
+                   longest_ms(row["w100"]), flushes(row["w100"])] for store, row in stores.items()), caption)
+
+
+def writers(stores: Results, caption: str) -> str:
+    cells = {store: row["w100"] for store, row in stores.items()}
+    last = list(cells)[-1]
+    return table(["100 writers", "updates/s (p99, ms)", f"to {last}", "each run", "longest, ms", "work after the load"],
+                 ([store, with_p99(cell), f"{cell['tput'] / cells[last]['tput']:.2f}",
+                   "; ".join(f"{run['tput']:,.0f}" for run in cell["runs"]), longest_ms(cell),
+                   f"{100 * cell['cpu_after_s'] / cell['cpu_s']:.1f} %"] for store, cell in cells.items()), caption)
 
 
 def sessions(stores: Results, caption: str) -> str:
@@ -162,15 +183,30 @@ def growth(sizes: Results, caption: str) -> str:
                    rounded(row["own_bytes"] / 1e6)] for label, row in sizes.items()), caption)
 
 
-def transactions(runs: Results, caption: str) -> str:
-    return table(["accounts, clients", *next(iter(runs.values()))],
-                 ([label, *map(with_p99, row.values())] for label, row in runs.items()), caption)
+def cold(builds: Results, caption: str) -> str:
+    return table(["load", *(f"{title} ({build})" if len(builds) > 1 else title for build in builds
+                            for title in ("operations a second", "KB that each reads from the disk"))],
+                 ([load, *(rounded(row[load][name]) for row in builds.values() for name in ("tput", "read_kb"))]
+                  for load in builds["this build"]), caption)
+
+
+def transactions(stores: Results, caption: str) -> str:
+    return grid("accounts, clients", stores, with_p99, caption)
+
+
+def ranges(stores: Results, caption: str) -> str:
+    return grid("transactions a second", stores, lambda run: rounded(run["tput"]), caption)
+
+
+def functions(stores: Results, caption: str) -> str:
+    return table(["transactions a second (the longest one)", *stores],
+                 ([name, *(f"{rounded(row[name]['tput'])} ({rounded(row[name]['longest_ms'])} ms)"
+                           for row in stores.values())] for name in stores["etcd"]), caption)
 
 
 def redis(servers: Results, caption: str) -> str:
-    return table(["server", *servers["madkv"]],
-                 ([label, *map(with_p99, servers[server].values())]
-                  for server, label in (("madkv", "madkv-redis, three replicas"), ("redis", STORES["redis"]))), caption)
+    return grid("server", {"madkv-redis, three replicas": servers["madkv"], STORES["redis"]: servers["redis"]},
+                with_p99, caption)
 
 
 def engine(found: Results, caption: str) -> str:
@@ -217,6 +253,49 @@ def failover(waits: Results, caption: str) -> str:
     return table(["the leader", *FAULTS.values()],
                  ([PROTOCOLS.get(name, name), *(cell(row.get(case)) for case in FAULTS)]
                   for name, row in waits.items()), caption)
+
+
+# --- the tables that only recipes print
+
+def with_latencies(run: Results) -> str:
+    return f"{run['tput']:,.0f} ({rounded(run['p50_us'] / 1000)}, {rounded(run['p99_us'] / 1000)})"
+
+
+def factors(found: Results, caption: str) -> str:
+    def flushes(run: Results) -> str:
+        return ", ".join("-" if run[name] is None else rounded(run[name])
+                         for name in ("flushes_per_s", "flushes_per_commit", "commits_per_s"))
+    rows = found["rates"]
+    return "".join([
+        grid("operations a second (p50, p99 ms)", rows, with_latencies, ""),
+        grid("flushes a second, flushes for each commit, commits a second", rows, flushes, ""),
+        grid("servers' processor time for each operation, us", rows, lambda run: rounded(run["cpu_us_per_op"]), ""),
+        table(["servers", "most resident memory, MB", "processor time without calls, % of a core"],
+              ([label, rounded(max(run["rss_bytes"] for run in row.values()) / 1e6),
+                rounded(100 * found["idle"][label])] for label, row in rows.items()), ""),
+        table(["this machine's own limits", "a second"],
+              ([name, f"{rate:,.0f}"] for name, rate in found["limits"].items()), caption)])
+
+
+def protocols(rows: Results, caption: str) -> str:
+    def only(workload: str) -> Results:
+        return {label: kept for label, row in rows.items()
+                if (kept := {column: run for column, run in row.items() if column.startswith(workload)})}
+
+    def sent(run: Results) -> str:
+        return ", ".join(f"{count:,.0f}" for count in sorted(run["sent_bytes_per_op"].values(), reverse=True))
+    return "".join([
+        grid("updates a second (p50, p99 ms)", only("W"), with_latencies, ""),
+        grid("reads a second (p50, p99 ms)", only("C"), with_latencies, ""),
+        grid("bytes that each node sends to others for an update, the busiest first", only("W"), sent, caption)])
+
+
+def transfers(rows: Results, caption: str) -> str:
+    write, transfer, *_ = (run["p50_us"] for run in rows["two partitions"].values())
+    return grid("calls a second (p50, p99 ms); longest of all runs", rows,
+                lambda run: f"{with_latencies(run)}; {longest_ms(run)} ms",
+                f"A lone client's transfer over two partitions takes {transfer / write:.1f} times as long as a plain "
+                f"write.\n{caption}")
 
 
 # --- the plot: a panel of bars for each workload and number of clients. Sizes are in pixels.

@@ -25,8 +25,8 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
     Figures
         measured      a cluster that counts flushes and processor time, and the machine's own limits
         shares        a fixed small share of a processor for each server
-        turns         the loop in which benchmarks take turns
         revisions     the released commits, and the build of any git revision
+        rounds        the one loop in which stores, settings or builds take turns under a load
         regress       two builds side by side
         profiling     perf's view of the servers
     Programs

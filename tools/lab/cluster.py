@@ -239,10 +239,10 @@ def monitor_command(manager_addrs, *flags, build=None):
     return [program_path("madkv-monitor", build), "--manager_addrs", manager_addrs, *flags]
 
 
-def read_status(manager_addrs, build=None):
+def read_status(manager_addrs, build=None, flags=()):
     """The cluster's STATUS as madkv-monitor --json gives it, or None if it gives none."""
     monitor = start_with_parent(
-        monitor_command(manager_addrs, "--json", build=build), stdin=subprocess.DEVNULL,
+        monitor_command(manager_addrs, "--json", *flags, build=build), stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True)
     try:
         output, _ = monitor.communicate(timeout=STATUS_TIMEOUT_S)

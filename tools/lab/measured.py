@@ -3,15 +3,14 @@
     with Measured(managers=1, partitions=1, rf=3) as cluster:
         run = cluster.bench("a", clients=10, seconds=4)
         run["tput"], run["p99_us"]                      # as madkv-bench --json says
-        run["flushes_per_s"], run["flushes_per_commit"]
-        run["cpu_us_per_op"], run["rss_bytes"]          # of all servers together
-        run["sent_bytes_per_op"]                        # {server: to other replicas}
+        cluster.counters(), cluster.cpu_s()             # of all servers so far
 
 Flushes are counted from outside the servers, by a library that is preloaded into them
 (tools/bench/flushes.c) and knows nothing of them; processor time and memory are the kernel's figures.
-Only commits are the servers' own word (STATUS), for the ratio.
+Only commits and sent bytes are the servers' own word (STATUS).
 """
 
+import contextlib
 import json
 import os
 import platform
@@ -48,15 +47,16 @@ class Measured(local.Cluster):
     def __init__(self, managers=1, partitions=1, rf=3, *, records=0, credentials=False, **options):
         """`records`: of each run; 0: as its workload or flags say.
 
-        `credentials`: the cluster has keys, and all clients of this process use its key until it stops.
+        `credentials`: the cluster has keys, and `command` and `status` use the operator's.
         """
         self._counts = self._keys = None
+        self._key_flags = ()
         self._records = ("--records", str(records)) if records else ()
         env = dict(options.pop("env", None) or {})
         if credentials:
             self._keys = env["MADKV_KEYS"] = tempfile.mkdtemp(prefix="madkv-keys-")
             execute([local.program_path("madkv-admin"), "keys", "new", self._keys]).succeeded()
-            os.environ["MADKV_KEY_FILE"] = os.path.join(self._keys, "admin.key")
+            self._key_flags = ("--key_file", os.path.join(self._keys, "admin.key"))
         self._library = flush_library(options.get("build"))
         if self._library:
             self._counts = tempfile.mkdtemp(prefix="madkv-flushes-")
@@ -73,7 +73,14 @@ class Measured(local.Cluster):
                 shutil.rmtree(self._counts, ignore_errors=True)
             if self._keys:
                 shutil.rmtree(self._keys, ignore_errors=True)
-                os.environ.pop("MADKV_KEY_FILE", None)
+
+    def command(self, program, *words, build=None):
+        """As Cluster.command."""
+        return super().command(program, *self._key_flags, *words, build=build)
+
+    def status(self):
+        """As Cluster.status."""
+        return local.read_status(self.manager_addrs, self.build, self._key_flags)
 
     def flushes(self):
         """Flushes of all servers so far, or None: they are not counted in this build."""
@@ -93,14 +100,18 @@ class Measured(local.Cluster):
             return [sum(found)] if len(found) == len(self.servers) else None
         return self.wait_for("told the commits", find)[0]
 
-    def sent_bytes(self):
-        """{server: bytes of messages that it has sent to other replicas so far}, as they say."""
+    def counters(self):
+        """What the servers have done so far: "commits", "flushes" if this build counts them, and by each server's
+        name the bytes that it has sent to other replicas."""
         def find(status):
-            found = {name: sum(number for what, number in node["figures"].items() if TO_REPLICAS.search(what))
-                     for name, node in local.nodes_in(status).items()
-                     if name in self.servers and local.is_complete(node)}
+            found = {name: node["figures"] for name, node in local.nodes_in(status).items()
+                     if name in self.servers and local.is_complete(node) and "log.commits" in node["figures"]}
             return found if len(found) == len(self.servers) else None
-        return self.wait_for("told what was sent", find)
+        told = self.wait_for("told the counters", find)
+        counts = {name: sum(number for what, number in figures.items() if TO_REPLICAS.search(what))
+                  for name, figures in told.items()}
+        counts["commits"] = sum(figures["log.commits"] for figures in told.values())
+        return {**counts, "flushes": self.flushes()} if self._counts else counts
 
     def cpu_s(self):
         """Processor time of all servers so far."""
@@ -119,29 +130,10 @@ class Measured(local.Cluster):
     def bench(self, workload, clients, seconds, *flags):
         """One run of madkv-bench straight at the service; loads the records before the first."""
         if not self.loaded:
-            self._run_bench("--workload", "c", "--ops", "1", "--pipeline", "16", timeout_s=LOAD_LIMIT_S)
+            self.run("--workload", "c", "--ops", "1", "--pipeline", "16", timeout_s=LOAD_LIMIT_S)
             self.loaded = True
-        before = self.flushes(), self.commits(), self.cpu_s()
-        sent = self.sent_bytes()
-        result = self._run_bench("--workload", workload, "--clients", str(clients), "--seconds",
-                                 str(seconds), "--no_load", *flags, timeout_s=seconds + RUN_LIMIT_S)
-        flushes, commits, cpu = self.flushes(), self.commits(), self.cpu_s()
-        made = commits - before[1]
-        said = self.sent_bytes()
-        counted = None if flushes is None else flushes - before[0]
-        took = max(result["seconds"], 1e-3)
-        result.update(
-            commits_per_s=made / took, rss_bytes=self.rss_bytes(),
-            flushes_per_s=None if counted is None else counted / took,
-            flushes_per_commit=None if counted is None or made == 0 else counted / made,
-            sent_bytes_per_op={name: (said[name] - sent[name]) / max(result["ops"], 1) for name in said},
-            cpu_us_per_op=(cpu - before[2]) * 1e6 / result["ops"] if result["ops"] else None)
-        return result
-
-    def load_command(self):
-        """See rounds.Store. An update returns no old value."""
-        key = ("--key_file", os.path.join(self._keys, "admin.key")) if self._keys else ()
-        return self.command("madkv-bench", "--json", "--no_load", "--put", *self._records, *key, build=self.build)
+        return self.run("--workload", workload, "--clients", str(clients), "--seconds", str(seconds), "--no_load",
+                        *flags, timeout_s=seconds + RUN_LIMIT_S)
 
     def pids(self):
         """See rounds.Store."""
@@ -151,7 +143,8 @@ class Measured(local.Cluster):
         """See rounds.Store."""
         return any(checks.figure(self, name, "kv.expiring_records") for name in self.servers)
 
-    def _run_bench(self, *flags, timeout_s=RUN_LIMIT_S):
+    def run(self, *flags, timeout_s=RUN_LIMIT_S):
+        """One run of madkv-bench with only these flags; what it measured."""
         command = self.command("madkv-bench", "--json", *self._records, *flags, build=self.build)
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                               check=False, timeout=timeout_s)
@@ -165,6 +158,24 @@ class Measured(local.Cluster):
             raise local.ClusterError(f"a run of workload {result['workload']} with "
                                      f"{result['clients']} clients failed: {done.stdout.strip()}")
         return result
+
+
+@contextlib.contextmanager
+def warm(**options):
+    """Starts a Measured cluster, and loads its records."""
+    with Measured(**options) as cluster:
+        cluster.bench("a", 30, 0.5)
+        yield cluster
+
+
+def costs(counts, calls, rate):
+    """The figures of so many calls at that rate. `counts`: what they added to Measured.counters."""
+    sent = dict(counts)
+    commits, flushes = sent.pop("commits"), sent.pop("flushes", None)
+    return {"commits_per_s": commits / calls * rate,
+            "flushes_per_s": None if flushes is None else flushes / calls * rate,
+            "flushes_per_commit": None if flushes is None or commits == 0 else flushes / commits,
+            "sent_bytes_per_op": {name: count / calls for name, count in sent.items()}}
 
 
 def disk_flushes():
@@ -220,10 +231,9 @@ def machine():
     return facts
 
 
-def say_conditions(facts, runs, seconds):
-    """The line below a table. `facts`: of `machine`."""
-    story.say("\n" + "; ".join(f"{what}: {value}" for what, value in facts.items())
-              + f". Medians of {runs} runs of {seconds} s.")
+def conditions():
+    """The date and the processors, for a table's caption."""
+    return f"{time.strftime('%Y-%m-%d')}, {machine()['processors'].replace(' ', ' cores ', 1)}"
 
 
 def median(values):

@@ -111,7 +111,9 @@ def profile(workload="a", clients=10, factor=3):
         cluster.bench("c", 1, 1)  # loads the records
         before = figures_of(cluster, cluster.leader("s0"))
         with sampled([cluster.pid(name) for name in cluster.servers]):
+            cpu_s = cluster.cpu_s()
             result = cluster.bench(workload, clients, SECONDS)
+            cpu_s = cluster.cpu_s() - cpu_s
         table = stages(before, figures_of(cluster, cluster.leader("s0")))
     write(path_of("stages.txt"), "\n".join(table) + "\n")
     report = perf_text("report.txt", "report", "--stdio", "--no-children", "-g", "none", "--sort",
@@ -119,7 +121,7 @@ def profile(workload="a", clients=10, factor=3):
     folded = fold(perf_text(None, "script", "-F", "comm,tid,ip,sym,dso"))
     write(path_of("folded.txt"), "".join(f"{stack} {count}\n" for stack, count in sorted(folded.items())))
     say(f"workload {workload.upper()}, {clients} clients, rf {factor}: {result['tput']:,.0f} a second, "
-        f"{result['cpu_us_per_op']:.0f} us of server CPU each; leader's stages:")
+        f"{cpu_s * 1e6 / result['answered']:.0f} us of server CPU each; leader's stages:")
     say("\n".join("  " + line for line in table))
     say("hottest functions (all replicas, all threads):")
     hot = [line for line in report.splitlines() if line.strip() and not line.startswith("#")]

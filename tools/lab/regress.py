@@ -1,7 +1,7 @@
 """Two builds side by side: `tools/bench/measure regress A B`.
 
 Every round starts a new cluster of each build, since two clusters of one build can differ by some percent
-for as long as they live. The two take turns at every point in short slices (tools/lab/slices.py), so that
+for as long as they live. The two take turns at every point (tools/lab/rounds.py), so that
 other work on the machine slows both alike. Each build's own madkv-bench loads its cluster, so the
 comparison includes changes of the client and of its protocol.
 
@@ -9,47 +9,42 @@ What is said of a point is the ratio of the medians, B to A, and how far apart t
 """
 
 import contextlib
+import functools
 
-from lab import measured, slices
+from lab import measured, rounds
 from lab.revisions import build_of
-from lab.story import say, show_progress
+from lab.story import say
 
 POINTS = [(workload, clients) for workload in "acw" for clients in (1, 10, 100)]
 FACTOR = 3
 ROUNDS = 5
 SECONDS = 2
+TURNS_PER_S = 5
 WARM_WRITES = 60000  # until then a replica takes new memory for its recent changes and its history
 WARM_LIMIT_S = 10
 
 
 @contextlib.contextmanager
-def warm_clusters(builds, round_number):
-    """A cluster of each of the two builds. Which one starts first changes from round to round."""
-    clusters = [None, None]
-    with contextlib.ExitStack() as running:
-        for which in (0, 1) if round_number % 2 == 0 else (1, 0):
-            clusters[which] = running.enter_context(measured.Measured(rf=FACTOR, build=builds[which]))
-            clusters[which].bench("w", 100, WARM_LIMIT_S, "--ops", str(WARM_WRITES))
-        yield clusters
+def warm_cluster(build):
+    with measured.Measured(rf=FACTOR, build=build) as cluster:
+        cluster.bench("w", 100, WARM_LIMIT_S, "--ops", str(WARM_WRITES))
+        yield cluster
 
 
-def regress(first, second, rounds=ROUNDS, seconds=SECONDS):
-    """Compares; returns the exit status."""
-    builds = [build_of(first), build_of(second)]
-    taken = {(point, which): [] for point in POINTS for which in (0, 1)}
-    for number in range(rounds):
-        show_progress(f"round {number + 1} of {rounds}")
-        with warm_clusters(builds, number) as clusters:
-            for point in POINTS:
-                for which, run in enumerate(slices.take_turns(clusters, *point, seconds, number)):
-                    taken[point, which].append(run)
-    show_progress("")
-    say(f"A is {first}, B is {second}; rf {FACTOR}, medians of {rounds} rounds of {seconds} s; "
+def regress(first, second, count=ROUNDS, seconds=SECONDS):
+    """Compares in `count` rounds; returns the exit status. Which build starts first changes from round to round."""
+    starts = [(name, functools.partial(warm_cluster, build_of(build))) for name, build in zip("AB", (first, second))]
+    loads = {point: rounds.bench(seconds, *point) for point in POINTS}
+    taken = []
+    for number in range(count):
+        with rounds.started(dict(starts[::-1] if number % 2 else starts)) as clusters:
+            taken.append(rounds.table(clusters, loads, 1, TURNS_PER_S * seconds))
+    say(f"A is {first}, B is {second}; rf {FACTOR}, medians of {count} rounds of {seconds} s; "
         "B/A above 1 means that B is faster (ops/s) or slower (p99)")
     say(f"{'workload':8} {'clients':>7} {'A ops/s':>9} {'B ops/s':>9} {'B/A':>6} {'rounds':>13} "
         f"{'A p99 ms':>8} {'B p99 ms':>8} {'B/A':>6} {'A CPU us':>8} {'B CPU us':>8}")
     for point in POINTS:
-        say(line_of(point, taken[point, 0], taken[point, 1]))
+        say(line_of(point, *([found[name][point] for found in taken] for name in "AB")))
     return 0
 
 

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from lab import cluster as local, turns
+from lab import cluster as local, rounds
 
 WORKERS, JOBS_A_SECOND, INSERTS_A_SECOND = 16, 800, 1000
 Connect = Callable[[], Any]
@@ -121,8 +121,8 @@ def _work(connect: Connect, begin: float, seconds: float, work: Work) -> tuple[l
     return durations, time.monotonic() - begin
 
 
-def measure_point(seconds: float, measured: list[Work], beside: list[Work], store: Any) -> turns.Run:
-    connect = connector(store)
+def measure_point(measured: list[Work], beside: list[Work], turn: rounds.Turn) -> rounds.Run:
+    connect, seconds = connector(turn.store), turn.seconds
     client = connect()
     for prefix, keys in ((b"key/", 1000), (b"jobs/", round(JOBS_A_SECOND * seconds))):
         for first in range(0, keys, 100):
@@ -134,8 +134,8 @@ def measure_point(seconds: float, measured: list[Work], beside: list[Work], stor
             "longest_ms": 1000 * max(durations)}
 
 
-def measure(stores: dict[str, Callable[[], contextlib.AbstractContextManager[Any]]], seconds: float,
-            runs: int) -> dict[str, dict[str, turns.Run]]:
+def measure(starts: dict[str, Callable[[], contextlib.AbstractContextManager[Any]]], seconds: float,
+            runs: int) -> rounds.Table:
     inserts: list[Work] = [(insert, WORKERS / INSERTS_A_SECOND)] * WORKERS
     points: dict[str, tuple[list[Work], list[Work]]] = {
         "queue, 1 worker": ([(pop, 0)], []),
@@ -146,5 +146,6 @@ def measure(stores: dict[str, Callable[[], contextlib.AbstractContextManager[Any
         "inserts beside a reader of the newest 50": (inserts, [(newest, 0)]),
         "that reader": ([(newest, 0)], inserts),
         **{f"{keys:,} single reads": ([(functools.partial(read_singly, keys), 0)], []) for keys in (100, 1000)}}
-    return turns.medians(stores, {name: functools.partial(measure_point, seconds, *point)
-                                  for name, point in points.items()}, runs)
+    with rounds.started(starts) as stores:
+        return rounds.table(stores, {name: rounds.Load(seconds, functools.partial(measure_point, *point))
+                                     for name, point in points.items()}, runs, turns=1)

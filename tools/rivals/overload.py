@@ -16,11 +16,11 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from lab import cluster as local, turns
+from lab import cluster as local, rounds
 from lab.checks import at_work
 from lab.guests import python_module
 from lab.processes import own_bytes, read
-from lab.turns import Run
+from lab.rounds import Run
 
 FACTORS = (1, 7, 50)
 QUICK_S = 0.05          # a small write takes less once all is normal
@@ -65,6 +65,9 @@ class Subject:
     store: Any
     load: Load
     flags: tuple[str, ...]  # for its generator
+
+    def pids(self) -> list[int]:
+        return list(self.store.pids())
 
     def run(self, clients: int, seconds: float, *more: str) -> Run:
         run: Run = self.store.run(*self.flags, "--clients", str(clients), "--seconds", str(seconds), *more)
@@ -139,13 +142,14 @@ def run_madkv(subject: Subject, clients: int, seconds: float) -> Run:
     return run
 
 
-def measure_point(factor: int, seconds: float, subject: Subject) -> Run:
+def measure_point(factor: int, turn: rounds.Turn) -> Run:
     """A run of etcd that refuses calls has no rate."""
+    subject: Subject = turn.store
     clients = factor * subject.load.clients
     if isinstance(subject.store, local.Cluster):
-        return {**run_madkv(subject, clients, seconds), "clients": clients}
+        return {**run_madkv(subject, clients, turn.seconds), "clients": clients}
     try:
-        return subject.run(clients, seconds)
+        return subject.run(clients, turn.seconds)
     except local.ClusterError as error:
         return {"tput": 0, "clients": clients, "error": str(error)}
 
@@ -154,11 +158,11 @@ def measure(madkv: Callable[..., Any], etcd: Callable[[], Any], seconds: float, 
     """Returns {load: {store: {factor: its median run}}}."""
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    columns = {factor: functools.partial(measure_point, factor, seconds) for factor in FACTORS}
-    rows = {(name, store): functools.partial(start, make, load) for name, load in LOADS.items()
-            for store, make in (("madkv", functools.partial(madkv, partitions=load.partitions)), ("etcd", etcd))
-            if store == "madkv" or load.fits_etcd}
-    found: dict[str, Any] = {name: {} for name in LOADS}
-    for (name, store), points in turns.medians(rows, columns, runs).items():
-        found[name][store] = points
+    crowds = {str(factor): rounds.Load(seconds, functools.partial(measure_point, factor)) for factor in FACTORS}
+    found = {}
+    for name, load in LOADS.items():
+        makers = {"madkv": functools.partial(madkv, partitions=load.partitions), "etcd": etcd}
+        with rounds.started({store: functools.partial(start, make, load) for store, make in makers.items()
+                             if store == "madkv" or load.fits_etcd}) as subjects:
+            found[name] = rounds.table(subjects, crowds, runs, turns=1)
     return found

@@ -27,7 +27,8 @@ from typing import Any, NamedTuple
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-from lab import cluster as local, story, turns
+from redis_clients import Server
+from lab import cluster as local, rounds, story
 from lab.checks import Place, wait_until
 from lab.measured import median
 from lab.processes import execute, read, running, wait_listening, write
@@ -103,42 +104,41 @@ def member(place: Place, cluster: local.Cluster, name: str) -> Iterator[Member]:
 
 
 @contextlib.contextmanager
-def redis(place: Place) -> Iterator[int]:
-    """Starts one that flushes each write; yields its port."""
+def redis(place: Place) -> Iterator[Server]:
+    """Starts one that flushes each write."""
     port = local.free_ports(1)[0]
     with running(["bash", "-c", 'exec -a redis-server redis-check-rdb "$@"', "redis", "--port", str(port), "--bind",
                   local.HOST, "--dir", place.directory, "--appendonly", "yes", "--appendfsync", "always", "--save",
                   ""]) as process:
         wait_listening(process, f"{local.HOST}:{port}", "Redis does not serve")
-        yield port
+        yield Server(port, [process.pid])
 
 
-def command_rate(command: str, clients: int, seconds: float, port: int) -> turns.Run:
+def command_rate(command: str, clients: int, turn: rounds.Turn) -> rounds.Run:
     """Commands a second, by redis-benchmark, which only counts."""
     def run(calls: int) -> float:
-        said = execute(["redis-benchmark", "-p", str(port), "-t", command, "-c", str(clients), "-n", str(calls), "-r",
-                        "10000", "-d", "100", "--csv"]).succeeded()
+        said = execute(["redis-benchmark", "-p", str(turn.store.leader_port), "-t", command, "-c", str(clients), "-n",
+                        str(calls), "-r", "10000", "-d", "100", "--csv"]).succeeded()
         return float(next(csv.DictReader(said.splitlines()))["rps"])
-    return {"tput": run(max(int(min(run(PROBE_CALLS * clients), 1e5) * seconds), clients))}
+    return {"tput": run(max(int(min(run(PROBE_CALLS * clients), 1e5) * turn.seconds), clients))}
 
 
-def job_rate(script: str, stage: int, clients: int, seconds: float, port: int) -> turns.Run:
+def job_rate(script: str, stage: int, clients: int, turn: rounds.Turn) -> rounds.Run:
     """Jobs a second that BullMQ adds (stage 0), or that it runs (stage 1)."""
-    rates = execute(["node", script, str(port), str(clients), str(seconds)]).succeeded().split()
+    rates = execute(["node", script, str(turn.store.leader_port), str(clients), str(turn.seconds)]).succeeded().split()
     return {"tput": float(rates[stage])}
 
 
-def compare(ports: dict[str, int], script: str, seconds: float) -> dict[str, dict[str, turns.Run]]:
-    """Prints the table of rates, and returns them. `ports`: of the engine and of Redis."""
+def compare(servers: dict[str, Server], script: str, seconds: float) -> rounds.Table:
+    """Prints the table of rates, and returns them. `servers`: the engine and Redis."""
     works = {"SET": functools.partial(command_rate, "set"), "LPUSH": functools.partial(command_rate, "lpush"),
              "BullMQ, adding jobs": functools.partial(job_rate, script, 0),
              "BullMQ, running jobs": functools.partial(job_rate, script, 1)}
-    found = turns.medians({server: functools.partial(contextlib.nullcontext, port) for server, port in ports.items()},
-                          {f"{name}: {clients}": functools.partial(work, clients, seconds)
-                           for name, work in works.items() for clients in CLIENTS}, RUNS)
+    found = rounds.table(servers, {f"{name}: {clients}": rounds.Load(seconds, functools.partial(work, clients))
+                                   for name, work in works.items() for clients in CLIENTS}, RUNS, turns=1)
     story.say_head("", "at a time", "engine, a second", "Redis, a second", "ratio")
     for column in found["engine"]:
-        ours, theirs = (found[server][column]["tput"] for server in ports)
+        ours, theirs = (found[server][column]["tput"] for server in servers)
         story.say_row(*column.split(": "), f"{ours:,.0f}", f"{theirs:,.0f}", f"{ours / theirs:.2f}")
     return found
 
@@ -177,8 +177,9 @@ def main() -> int:
         subprocess.run(["npm", "install", "--silent", "--prefer-offline", "--no-audit", "--no-fund", "--prefix",
                         place.directory, "bullmq@6", "ioredis@5"], check=True, stdin=subprocess.DEVNULL)
         script = write(place.path("jobs.js"), BULLMQ)
-        with member(place, cluster, "rates") as owner, redis(place) as port:
-            rates = compare({"engine": owner.port, "redis": port}, script, milliseconds / 1000)
+        with member(place, cluster, "rates") as owner, redis(place) as alone:
+            engine = Server(owner.port, [owner.process.pid, *map(cluster.pid, cluster.servers)])
+            rates = compare({"engine": engine, "redis": alone}, script, milliseconds / 1000)
         pauses = [pause_s(place, cluster, f"pause{number}") for number in range(RUNS)]
         story.say(f"\npause after a kill of the owner: {median(pauses):.1f} s, at most {max(pauses):.1f} s")
         size, seconds = loading(place, cluster, megabytes)
