@@ -222,6 +222,13 @@ bench-regress a='' b='' rounds='5' seconds='2' *rest:
     @tools/build rel
     @exec tools/bench/measure regress "$@"
 
+# count what applications cost on two builds [A] [B], by default the last release and this tree; --only NAME, --large
+[group('5 measure'), no-exit-message]
+costs *args:
+    @tools/deps costs
+    @tools/build programs
+    @exec tools/costs/run "$@"
+
 # measure restarts, catching up, how much a checkpoint slows writes, and disk use
 [group('5 measure'), no-exit-message]
 bench-recovery records='10000,1000000' *args:

@@ -716,9 +716,13 @@ class Cluster:
         for name in self.names:
             self._moved.setdefault(name, self.topology.flags(name, self.data_path(name)))
 
+    def before(self, _name):
+        """Begins a node's command."""
+        return self._before
+
     def _spawn(self, name, args=(), env=None):
         flags = self._moved.get(name) or self.topology.flags(name, self.data_path(name))
-        command = [*self._before, program_path(self.topology.program(name), self._builds.get(name, self.build)),
+        command = [*self.before(name), program_path(self.topology.program(name), self._builds.get(name, self.build)),
                    *flags, *socket_flags(name), *self._args[name[0]], *args]
         if self.network:
             command = self.network.inside(self._machines.get(name, name), command)

@@ -77,6 +77,12 @@ def source_of(build_directory: str) -> str:
     return str(info["directories"]["source"])
 
 
+def version_of(build_directory: str) -> tuple[int, ...]:
+    """Returns the numbers of the last release in the tree from which a build directory was made."""
+    info = json.loads(read(os.path.join(build_directory, "meson-info", "intro-projectinfo.json")))
+    return tuple(map(int, re.findall(r"[0-9]+", info["version"])))
+
+
 def python_env(build_directory: str) -> dict[str, str]:
     """Returns the variables with which Python finds the module `madkv` and the library of a build."""
     return {"PYTHONPATH": os.path.join(source_of(build_directory), "client"),
