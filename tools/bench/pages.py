@@ -268,6 +268,7 @@ def factors(found: Results, caption: str) -> str:
     rows = found["rates"]
     return "".join([
         grid("operations a second (p50, p99 ms)", rows, with_latencies, ""),
+        grid("scans a second (p50, p99 ms)", found["scans"], with_latencies, "") if "scans" in found else "",
         grid("flushes a second, flushes for each commit, commits a second", rows, flushes, ""),
         grid("servers' processor time for each operation, us", rows, lambda run: rounded(run["cpu_us_per_op"]), ""),
         table(["servers", "most resident memory, MB", "processor time without calls, % of a core"],
