@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(local.ROOT, "tools", "costs"))
 # pylint: disable=wrong-import-position,wrong-import-order
 import callgrind
 import comparison
+import small_size
 from counts import Costs, Count
 
 LIMIT_S = 3600.0  # only ends a run that hangs
@@ -77,28 +78,35 @@ def test_wrong_parameter_gets_one_line(words, named):
 
 
 def scripted(*measurements):
-    """Returns a `measure`, and the applications that it was asked for. A measurement has B's counts; A's are 100."""
+    """Returns a `measure`, and the cells that it was asked for. A measurement has B's counts; A's are 100."""
     asked, left = [], list(measurements)
 
-    def measure(names):
-        asked.append(names)
-        of_b = dict(zip((READS, SHOP), left.pop(0)))
-        return tuple({name: Costs({count: number(name, count)}) for name, count in of_b if name in names}
-                     for number in (lambda *_: 100, lambda *cell: of_b[cell]))
+    def measure(wanted):
+        asked.append(wanted)
+        return tuple({name: Costs({count: number}) for (name, count), number in zip((READS, SHOP), numbers)}
+                     for numbers in ((100, 100), left.pop(0)))
     return measure, asked
 
 
 @pytest.mark.parametrize("measurements, accepted, again, risen", [
     ([(105, 50)], {}, [], []),
-    ([(106, 100), (104, 200)], {}, [["reads"]], []),
-    ([(106, 110), (107, 100), (106, 200)], {}, [["reads", "shop"], ["reads"]], [READS]),
+    ([(106, 100), (104, 200)], {}, [[READS]], []),
+    ([(106, 110), (107, 100), (106, 200)], {}, [[READS, SHOP], [READS]], [READS]),
     ([(125, 900)], {READS: 1.2, SHOP: float("inf")}, [], []),
-    ([(127, 100)] * 3, {READS: 1.2}, [["reads"]] * 2, [READS])])
+    ([(127, 100)] * 3, {READS: 1.2}, [[READS]] * 2, [READS])])
 def test_rise_counts_if_it_repeats_and_is_not_accepted(measurements, accepted, again, risen):
     measure, asked = scripted(*measurements)
     rows = {cell: comparison.Accepted(ratio, "a reason") for cell, ratio in accepted.items()}
-    assert comparison.compare(measure, ["reads", "shop"], rows)[1] == risen
-    assert asked == [["reads", "shop"], *again]
+    assert comparison.compare(measure, rows)[1] == risen
+    assert asked == [None, *again]
+
+
+@pytest.mark.parametrize("cell, played", [
+    (("shop", Count.RUNS), [["shop"]]),
+    (("shop", Count.SERVER), [["bulk", "shop"], ["reads", "bulk", "shop"]])])
+def test_rise_is_measured_again_with_the_keys_that_it_met(cell, played):
+    table = {name: Costs() for name in ("reads", "bulk", "shop", "export")}
+    assert [list(job.run.args[-1]) for job in small_size.jobs("build", table, [cell])] == played
 
 
 def test_report_has_ratios_reasons_and_the_functions_that_grew_most():

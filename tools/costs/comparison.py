@@ -5,7 +5,7 @@ import math
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 
-from counts import Costs, Count, Table
+from counts import Cell, Costs, Count, Table
 
 NOISE = 0.05  # a kept count repeats within this share
 FLOOR = 0.01  # and within this much a unit, which matters near 0
@@ -13,7 +13,6 @@ BYTES_FLOOR = 16  # likewise
 MEASUREMENTS = 3  # a rise counts only if so many measurements in a row show it
 FUNCTIONS_NAMED = 5
 
-Cell = tuple[str, Count]  # an application, and one of its counts
 Tables = tuple[Table, Table]  # of A and of B
 
 
@@ -29,7 +28,7 @@ def parse_row(line: str, release: str, applications: Collection[str]) -> tuple[C
     cells, counts = [cell.strip() for cell in line.split("|", 4)], {count.value.lower(): count for count in Count}
     since, name, count, ratio, reason = cells if len(cells) == 5 else [""] * 5
     for given, is_right, expected in (
-            (line, reason, "release | application | count | largest ratio | reason"),
+            (line, reason, "release | application | count | ratio | reason"),
             (since, since.lower() == release, f"{release}, the last release: a release empties this table"),
             (name, name.lower() in applications, f"one of {', '.join(applications)}"),
             (count, count.lower() in counts, f"one of {', '.join(kind.value for kind in Count)}"),
@@ -70,17 +69,17 @@ def cells_of(table: Table) -> list[Cell]:
     return [(name, count) for name, costs in table.items() for count in Count if count in costs.numbers]
 
 
-def compare(measure: Callable[[list[str]], Tables], names: list[str],
+def compare(measure: Callable[[list[Cell] | None], Tables],
             accepted: Mapping[Cell, Accepted]) -> tuple[Tables, list[Cell]]:
     """Returns the counts, and the rises that are not accepted. A count that was measured again has its last value."""
     def rises(tables: Tables, cells: list[Cell]) -> list[Cell]:
         return [cell for cell in cells if exceeds(tables, cell, accepted[cell].ratio_max if cell in accepted else 1)]
-    tables = measure(names)
+    tables = measure(None)
     risen = rises(tables, cells_of(tables[0]))
     for _ in range(MEASUREMENTS - 1):
         if not risen:
             break
-        for table, again in zip(tables, measure(list(dict.fromkeys(name for name, _ in risen)))):
+        for table, again in zip(tables, measure(risen)):
             for name, count in risen:
                 table[name].numbers[count] = again[name].numbers[count]
                 table[name].functions[count] = again[name].functions.get(count, {})

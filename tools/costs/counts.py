@@ -3,7 +3,9 @@
 import collections
 import dataclasses
 import enum
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+
+from lab.checks import require
 
 
 class Count(enum.Enum):
@@ -35,6 +37,7 @@ class Costs:
         self.numbers.update({count: total / units for count, total in totals.items()})
 
     def add_functions(self, units: int, count: Count, totals: collections.Counter[str]) -> None:
+        require(totals.total() > 0, f"callgrind has counted no {count.value}")
         self.add(units, {count: totals.total()})
         self.functions[count] = {function: total / units for function, total in totals.items()}
 
@@ -44,3 +47,13 @@ class Costs:
 
 
 Table = dict[str, Costs]  # by application
+Cell = tuple[str, Count]  # an application, and one of its counts
+Progress = Callable[[str], None]  # hears the name of each step that begins
+
+
+@dataclasses.dataclass(frozen=True)
+class Job:
+    """A part of a measurement. Jobs may run at the same time."""
+
+    steps: int
+    run: Callable[[Progress], None]

@@ -13,18 +13,18 @@ from collections.abc import Callable, Iterator
 
 import meters
 import player
-from counts import Costs, Count, Table
+from counts import Cell, Costs, Count, Job, Progress, Table
 from lab import cluster as local, orders, partitioning, processes, shares
-from lab.checks import at_work, require
+from lab.checks import at_work, poll, require
 
 SERVER = "s0.0"
 ROUNDS = 400  # of new_sessions
 MEMORY_BYTES = 300 << 20  # with the page cache
 UNITS = {"load": "session", "cold_start": "hot session", "at_rest": "hot session", "verify": "hot session",
          "resize": "session"}
-STEADY = {"load": (Count.CALLS, Count.ENTRIES, Count.WRITTEN, Count.MEMORY),  # the other counts do not repeat
-          **dict.fromkeys(("cold_start", "at_rest", "verify"), (Count.READ, Count.WAITS, Count.MEMORY)),
-          "resize": (Count.READ, Count.WAITS)}
+STEADY = {"load": {Count.WRITTEN, Count.MEMORY},  # the other counts do not repeat
+          **dict.fromkeys(("cold_start", "at_rest", "verify"), {Count.READ, Count.WAITS, Count.MEMORY}),
+          "resize": {Count.READ, Count.WAITS}}
 
 
 def of_disk(pid: int) -> dict[Count, int]:
@@ -49,12 +49,13 @@ def count(cluster: local.Cluster, work: Callable[[], int], costs: Costs) -> None
 def read_amid(command: list[str], reader: player.Player) -> int:
     """Reads the hot sessions again and again until the command has ended. Returns their number."""
     with processes.running(command, stderr=subprocess.PIPE, text=True) as event:
-        while True:
+        def read_once() -> int:
             has_ended = event.poll() is not None
             hot, _ = reader.play(1)
-            if has_ended:
-                require(event.returncode == 0, f"{' '.join(command)} failed: {event.stderr.read().strip()}")
-                return hot
+            return hot if has_ended else 0
+        sessions: int = poll(read_once, meters.LIMIT_S, f"{' '.join(command)} does not end", 0)
+        require(event.wait() == 0, f"{' '.join(command)} failed: {event.stderr.read().strip()}")
+        return sessions
 
 
 def leave_page_cache(directory: str) -> None:
@@ -64,7 +65,7 @@ def leave_page_cache(directory: str) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def count_all(build: str, table: Table, progress: Callable[[str], None]) -> None:
+def count_all(build: str, table: Table, progress: Progress) -> None:
     with contextlib.ExitStack() as stack:
         cluster = local.Cluster(1, 1, 1, build=build, server_args=["--allow_admin"]).start()
         stack.callback(cluster.stop, graceful=False)
@@ -76,7 +77,7 @@ def count_all(build: str, table: Table, progress: Callable[[str], None]) -> None
         def step(name: str, work: Callable[[], int]) -> None:
             progress(name)
             count(cluster, work, costs := table.get(name, Costs()))
-            costs.drop(set(Count) - set(STEADY[name]))
+            costs.drop(set(Count) - STEADY[name])
 
         def load() -> int:
             nonlocal sessions
@@ -108,11 +109,6 @@ def runs_on(version: tuple[int, ...], _name: str) -> bool:
     return version >= (0, 4, 0)
 
 
-def steps(_names: list[str]) -> int:
-    """Returns how often the job reports its progress."""
-    return len(UNITS)
-
-
-def jobs(build: str, table: Table, progress: Callable[[str], None]) -> Iterator[Callable[[], None]]:
-    """Yields the one function that fills the table. Each event begins with the state that the one before has left."""
-    yield functools.partial(count_all, build, table, progress)
+def jobs(build: str, table: Table, _wanted: list[Cell] | None) -> Iterator[Job]:
+    """Yields the one job that fills the table. Each event begins with the state that the one before has left."""
+    yield Job(len(UNITS), functools.partial(count_all, build, table))

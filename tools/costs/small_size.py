@@ -6,10 +6,10 @@ under callgrind at once, the slow application would leave the servers no calls t
 
 import dataclasses
 import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import meters
-from counts import Costs, Count, Table
+from counts import Cell, Costs, Count, Job, Progress, Table
 from lab import orders
 from lab.checks import require
 from stage import Counted, Shape, Stage, staged
@@ -36,6 +36,7 @@ class Application:
         return self.rounds[list(Counted).index(counted)]
 
 
+NATIVE_COUNTS = (Count.CALLS, Count.MESSAGES, Count.ENTRIES, Count.RUNS, Count.WRITTEN, Count.MEMORY)
 BATCHED = (Count.SERVER_SYSTEM_CALLS, Count.MESSAGES)  # these follow the sizes of batches, which follow the load
 APPLICATIONS = {
     "reads": Application("get", REPLICATED, (20, 30, 1), (*BATCHED, Count.ENTRIES, Count.WRITTEN)),
@@ -83,7 +84,8 @@ def count_natively(stage: Stage, name: str, rounds: int, costs: Costs) -> None:
     before = meters.totals(stage.cluster)
     units, runs = play(stage, name, rounds)
     after = meters.totals(stage.cluster)
-    require(after[Count.CALLS] > before[Count.CALLS], f"the STATUS of {stage.cluster.build} counts no calls")
+    for count in after:  # each play writes, so a figure of STATUS that has lost its name must not look like a saving
+        require(after[count] > before[count], f"the servers of {stage.cluster.build} tell of no {count.value}")
     costs.add(units, {Count.RUNS: runs, **{count: after[count] - before[count] for count in after}})
     costs.add(1, {Count.MEMORY: max(1024 * meters.of_kernel(f"/proc/{pid}/status", "VmHWM") for pid in stage.servers)})
     stage.player.finish()
@@ -121,7 +123,7 @@ def count_player(stage: Stage, _name: str, rounds: int, costs: Costs) -> None:
 COUNTERS = {Counted.NONE: count_natively, Counted.SERVERS: count_servers, Counted.PLAYER: count_player}
 
 
-def count_on(build: str, shape: Shape, counted: Counted, table: Table, progress: Callable[[str], None]) -> None:
+def count_on(build: str, shape: Shape, counted: Counted, table: Table, progress: Progress) -> None:
     with staged(build, shape, counted, SLOWDOWNS[shape]) as stage:
         for name, costs in table.items():
             progress(name)
@@ -134,16 +136,17 @@ def runs_on(version: tuple[int, ...], name: str) -> bool:
     return version >= APPLICATIONS[name].since
 
 
-def steps(names: list[str]) -> int:
-    """Returns how often the jobs report their progress."""
-    return sum(rounds > 0 for name in names for rounds in APPLICATIONS[name].rounds)
-
-
-def jobs(build: str, table: Table, progress: Callable[[str], None]) -> Iterator[Callable[[], None]]:
-    """Yields the functions that fill the table, the longest first. They may run at the same time."""
+def jobs(build: str, table: Table, wanted: list[Cell] | None) -> Iterator[Job]:
+    """Yields the jobs that fill the table, or the wanted cells. The longest come first."""
     parts = [(shape, Counted.SERVERS, [name for name in table if APPLICATIONS[name].shape == shape])
              for shape in (REPLICATED, PARTITIONED)]
     parts += [(PARTITIONED, Counted.PLAYER, list(table)), *((DEFAULT, Counted.NONE, [name]) for name in table)]
     for shape, counted, names in parts:
-        if part := {name: table[name] for name in names if APPLICATIONS[name].rounds_of(counted)}:
-            yield functools.partial(count_on, build, shape, counted, part, progress)
+        names = [name for name in names if APPLICATIONS[name].rounds_of(counted)]
+        if wanted:  # a cost may depend on the keys of earlier applications, so those play again
+            needed = {name for name, count in wanted if (count in NATIVE_COUNTS) == (counted is Counted.NONE)}
+            while names and names[-1] not in needed:
+                names.pop()
+        if names:
+            part = {name: table[name] for name in names}
+            yield Job(len(part), functools.partial(count_on, build, shape, counted, part))

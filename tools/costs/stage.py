@@ -25,7 +25,11 @@ class Counted(enum.Enum):
 
 
 class Cluster(local.Cluster):
-    """Only its servers begin with `before`."""
+    """Only its servers begin with `before`, and a stop ends its waits."""
+
+    def check(self) -> None:
+        player.require_no_stop()
+        super().check()
 
     def before(self, name: str) -> Any:
         return super().before(name) if name[0] == "s" else []
