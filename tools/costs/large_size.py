@@ -32,7 +32,7 @@ def of_disk(pid: int) -> dict[Count, int]:
     faults = [int(processes.read(f"{thread}/stat").rpartition(")")[2].split()[9])
               for thread in glob.glob(f"/proc/{pid}/task/*") if processes.read(f"{thread}/comm") == "applier\n"]
     require(faults, "the server has no thread named applier")
-    return {Count.WAITS: sum(faults), Count.READ: meters.of_kernel(f"/proc/{pid}/io", "read_bytes")}
+    return {Count.WAITS: sum(faults), Count.READ: processes.number_of(pid, "io", "read_bytes")}
 
 
 def count(cluster: local.Cluster, work: Callable[[], int], costs: Costs) -> None:

@@ -2,20 +2,14 @@
 
 import collections
 import glob
-import re
 from typing import Any
 
 from counts import Count
 from lab import cluster as local, measured
 from lab.checks import poll
-from lab.processes import read
+from lab.processes import number_of, read
 
 LIMIT_S = 300.0  # only ends a run that hangs
-
-
-def of_kernel(path: str, name: str) -> int:
-    """Returns a number from a file such as /proc/PID/io."""
-    return int(re.findall(rf"^{name}:\s*(\d+)", read(path), re.M)[0])
 
 
 def totals(cluster: local.Cluster) -> dict[Count, int]:
@@ -28,7 +22,7 @@ def totals(cluster: local.Cluster) -> dict[Count, int]:
         figures = node["figures"]
         total[Count.CALLS] += figures.get("api.requests", 0)  # STATUS leaves out some counters while they are 0
         total[Count.ENTRIES] += figures.get("proposer.commands", 0)
-        total[Count.WRITTEN] += of_kernel(f"/proc/{node['pid']}/io", "wchar")
+        total[Count.WRITTEN] += number_of(node["pid"], "io", "wchar")
         total[Count.MESSAGES] += sum(figures[name.replace("_bytes", "_messages")]
                                      for name in figures if measured.TO_REPLICAS.search(name))
     return dict(total)

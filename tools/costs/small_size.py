@@ -12,6 +12,7 @@ import meters
 from counts import Cell, Costs, Count, Job, Progress, Table
 from lab import orders
 from lab.checks import require
+from lab.processes import number_of
 from stage import Counted, Shape, Stage, staged
 
 DEFERRAL_S = 0.025  # a replica puts some work off for up to 20 ms
@@ -87,7 +88,7 @@ def count_natively(stage: Stage, name: str, rounds: int, costs: Costs) -> None:
     for count in after:  # each play writes, so a figure of STATUS that has lost its name must not look like a saving
         require(after[count] > before[count], f"the servers of {stage.cluster.build} tell of no {count.value}")
     costs.add(units, {Count.RUNS: runs, **{count: after[count] - before[count] for count in after}})
-    costs.add(1, {Count.MEMORY: max(1024 * meters.of_kernel(f"/proc/{pid}/status", "VmHWM") for pid in stage.servers)})
+    costs.add(1, {Count.MEMORY: max(1024 * number_of(pid, "status", "VmHWM") for pid in stage.servers)})
     stage.player.finish()
 
 

@@ -146,6 +146,11 @@ def resident_bytes(pid: int) -> int:
     return int(read(f"/proc/{pid}/statm").split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def number_of(pid: int, file: str, name: str) -> int:
+    """Returns a named number from the process's file "status" or "io"."""
+    return int(re.findall(rf"^{name}:\s*(\d+)", read(f"/proc/{pid}/{file}"), re.M)[0])
+
+
 def own_bytes(pid: int) -> int:
     """Returns a process's memory without the files that it maps."""
-    return 1024 * int(re.findall(r"^RssAnon:\s*(\d+)", read(f"/proc/{pid}/status"), re.M)[0])
+    return 1024 * number_of(pid, "status", "RssAnon")
