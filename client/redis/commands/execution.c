@@ -76,6 +76,7 @@ static bool is_atomic(const struct execution *self)
 static void begin_round(struct execution *self, enum execution_round round)
 {
     self->round = round;
+    self->lost = NULL;
     self->is_broken = false;
     self->has_applied = false;
     self->outcome = CLIENT_OK;
@@ -137,6 +138,16 @@ static void begin_write(struct execution *self, const struct execution_place *pl
     for (uint32_t i = 0; i < self->pair_count; i++)
         self->pairs[i].ask = ask_to_write(&self->pairs[i]);
     execution_split(self, place, true);
+}
+
+void execution_give_way(struct execution *self)
+{
+    assert(self->round == EXECUTION_WRITE && self->begun == self->ended && !self->has_applied);
+    execution_drop_parts(self);
+    execution_drop_kept(self);
+    wire_writer_free(&self->answer);
+    self->lost = NULL;
+    self->is_broken = true;
 }
 
 static void run_one(struct execution *self, size_t index, const struct resp_answer *answer)

@@ -8,7 +8,7 @@
  *   READ     If there is no such call, or it had another outcome: reads the pairs with their
  *            versions. If the function changes nothing, that is all.
  *   WRITE    Writes the changes, if every pair still has its version (optimistic concurrency
- *            control). Otherwise READ again.
+ *            control). Otherwise READ again, after a wait for its turn (key_lines.h).
  *   LIST     Comes first: a page of keys, for a command on all keys (walk.h).
  *   HISTORY  An absent key has no version. So WATCH notes the partition's place in its history of
  *            changes, and EXEC first asks whether the key was written since that place.
@@ -106,12 +106,12 @@ enum execution_round {
 
 struct session;
 struct named_key;
-struct script_line;
+struct key_line;
 
-/* Of a script that waits for others on the same keys (script_lines.h). */
+/* An execution's place among others that write the same keys (key_lines.h). */
 struct turn {
     TAILQ_ENTRY(execution) link; /* among those that wait */
-    struct script_line *line;    /* where, or has its turn; NULL: nowhere */
+    struct key_line *line;       /* where, or has its turn; NULL: nowhere */
     bool is_alone;               /* it runs by itself */
     bool is_joined;              /* an execution for several has its command */
 };
@@ -165,6 +165,7 @@ struct execution {
     uint32_t part_count;        /* how many */
     uint32_t begun, ended;      /* of them */
     uint32_t partitions;        /* as the parts were made for */
+    const struct pair *lost;    /* of WRITE: another write has changed this pair; NULL: none */
     const char *fault;          /* the error that ends it, with its code; NULL: none */
     bool is_apart;              /* a part per pair: together their values were too large */
     bool is_split;     /* the servers cannot run it as one transaction: it goes part by part */
@@ -238,6 +239,9 @@ bool execution_is_due(const struct execution *self);
 /* Begins the next round. True: there is none, and the answer was appended to `out`. */
 bool execution_step(struct execution *self, const struct execution_place *place,
                     struct wire_writer *out);
+/* Gives up a WRITE round that has failed or not begun, and frees the values that were read. The
+ * next step reads again. */
+void execution_give_way(struct execution *self);
 /* The next call of the round, if there is one now. Its context is to come back with its end. A GET
  * may stand for several keys, and goes to gather.h. A WATCH is a call as lanes.h describes it. */
 bool execution_next_call(struct execution *self, const struct execution_place *place,

@@ -238,6 +238,8 @@ static void take_checked(struct execution *self, const struct part *part,
     self->has_applied |= outcome == WIRE_CHECK_HELD && done->op == WIRE_KV_CHECK;
     self->is_apart |= outcome == WIRE_CHECK_TOO_LARGE;
     self->is_broken |= outcome != WIRE_CHECK_HELD && (outcome != WIRE_CHECK_NOT_HELD || !learns);
+    if (!learns && outcome == WIRE_CHECK_NOT_HELD && which < self->pair_count)
+        self->lost = &self->pairs[which]; /* WRITE has a guard for each pair, in their order */
     if (learns && outcome == WIRE_CHECK_HELD)
         take_effects(self, part, &items);
     else if (learns && outcome == WIRE_CHECK_NOT_HELD)

@@ -50,7 +50,7 @@ struct loop *loop_new(const struct loop_config *config)
     self->lanes = lanes_new(&config->net, self->port.set);
     self->gather = gather_new();
     self->scripts = script_children_new(self->port.set);
-    self->lines = script_lines_new();
+    self->lines = key_lines_new();
     TAILQ_INIT(&self->joined);
     self->host->scripts = script_texts_new(random_u64());
     self->lacks = lacks_new();
@@ -111,7 +111,7 @@ static void sweep(struct loop *self)
     self->swept_at = self->now;
     self->swept_commands = self->host->commands;
     self->sweep_at = self->now + SWEEP_MS * WIRE_MS;
-    script_lines_hurry(self->lines, self->now);
+    key_lines_hurry(self->lines, self->now);
     if (!atomic_load(&self->stops)) /* else it is no longer waited for */
         wire_port_listen(&self->port, true);
     loop_close_stalled(self);
@@ -221,7 +221,7 @@ void loop_free(struct loop **self_p)
     lacks_free(&self->lacks);
     cursors_free(&self->host->cursors);
     script_children_free(&self->scripts);
-    script_lines_free(&self->lines);
+    key_lines_free(&self->lines);
     script_texts_free(&self->host->scripts);
     wire_writer_free(&self->room);
     wire_writer_free(&self->answer);

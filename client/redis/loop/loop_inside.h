@@ -21,7 +21,7 @@
 #include "client/redis/loop/lanes.h"
 #include "client/redis/loop/loop.h"
 #include "client/redis/script/script_child.h"
-#include "client/redis/commands/script_lines.h"
+#include "client/redis/commands/key_lines.h"
 #include "wire/cli/say.h"
 
 TAILQ_HEAD(connection_queue, connection);
@@ -45,8 +45,8 @@ struct loop {
     struct lanes *lanes;             /* the store's clients */
     struct gather *gather;           /* reads that are about to leave */
     struct script_children *scripts; /* run those of clients */
-    struct script_lines *lines;      /* in which these wait for each other */
-    struct job_queue joined;         /* executions for several of them, which no connection has */
+    struct key_lines *lines;         /* in which writers of a key wait for each other */
+    struct job_queue joined;         /* executions for several commands, which no connection has */
     struct wire_port port;           /* all connections, and the epoll set */
     int bell;                        /* an eventfd: loop_stop rings it */
     atomic_bool stops;               /* loop_stop was called */

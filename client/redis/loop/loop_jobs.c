@@ -59,7 +59,7 @@ static void free_orphan(struct loop *self, struct job *job)
     if (job->execution != NULL && execution_is_away(job->execution))
         script_children_forget(self->scripts, job->execution);
     if (job->execution != NULL)
-        script_lines_leave(self->lines, job->execution);
+        key_lines_leave(self->lines, job->execution);
     execution_free(&job->execution);
     count_read_bytes(self, job);
     wire_writer_free(&job->answer);
@@ -140,7 +140,7 @@ static void finish(struct loop *self, struct job *job, size_t size)
     if (has_timed_out(execution))
         connection->overdue_at = self->now;
     loop_charge(self, connection, size);
-    script_lines_leave(self->lines, job->execution);
+    key_lines_leave(self->lines, job->execution);
     stop_waiting(job);
     session_learn(&connection->session, execution);
     loop_tell_written(self, job);
@@ -172,7 +172,7 @@ static void finish_joined(struct loop *self, struct execution *joined, struct sp
     bool has_ended = (joined->fault == NULL && !is_denied) ||
                      (joined->said_count == 1 && !execution_has_unnamed(joined));
     if (!has_ended)
-        script_lines_part(self->lines, joined);
+        key_lines_part(self->lines, joined);
     for (size_t i = 0; i < joined->said_count; i++) {
         struct execution *member = joined->members[i];
         struct job *job = member->owner;
@@ -245,7 +245,10 @@ void loop_advance_job(struct loop *self, struct job *job)
     if (job->execution->counts)
         count_pairs(self, job);
     for (;;) {
+        bool waits = key_lines_hold(self->lines, job->execution);
         count_read_bytes(self, job);
+        if (waits)
+            return;
         const struct execution_place place = place_of(self);
         while (lanes_have_room(self->lanes) && execution_next_call(job->execution, &place, &call)) {
             if (call.op == WIRE_KV_GET)
@@ -268,7 +271,7 @@ void loop_advance_job(struct loop *self, struct job *job)
             return;
         }
         if (execution_is_away(job->execution)) {
-            script_lines_join(job->execution, self->now);
+            key_lines_join(job->execution, self->now);
             script_children_add(self->scripts, job->execution);
         }
     }
@@ -333,7 +336,7 @@ void loop_start_jobs(struct loop *self, struct connection *connection)
         self->now < self->singles_until ? NULL : batch_new(waiting, count, &place);
     first->is_started = true;
     if (batch == NULL) {
-        if (!script_lines_add(self->lines, first->execution))
+        if (!key_lines_add(self->lines, first->execution))
             loop_advance_job(self, first);
         return;
     }
@@ -343,17 +346,14 @@ void loop_start_jobs(struct loop *self, struct connection *connection)
     loop_advance_job(self, batch->owner);
 }
 
-static bool start_scripts(struct loop *self)
+static void start_turns(struct loop *self)
 {
     struct execution *execution;
-    bool any = false;
-    while ((execution = script_lines_next(self->lines, self->now)) != NULL) {
-        if (execution->members != NULL)
+    while ((execution = key_lines_next(self->lines, self->now)) != NULL) {
+        if (execution->owner == NULL)
             own_several(self, execution);
         loop_advance_job(self, execution->owner);
-        any = true;
     }
-    return any;
 }
 
 static void take_done(void *loop, struct client_done *done)
@@ -423,11 +423,11 @@ static void go_on_waiting(struct loop *self)
 
 bool loop_work_on_jobs(struct loop *self)
 {
-    bool more = start_scripts(self);
+    start_turns(self);
     send_gathered(self);
-    more |= lanes_work(self->lanes, take_done, self);
+    bool more = lanes_work(self->lanes, take_done, self);
     more |= script_children_work(self->scripts, self->now, take_script, self);
     go_on_waiting(self);
     more |= gather_is_due(self->gather) && lanes_have_room(self->lanes);
-    return more;
+    return more || key_lines_are_due(self->lines);
 }

@@ -16,7 +16,7 @@ from harness import EXIT_OK, EXIT_USAGE, nobody, run, service
 from madkv_redis import HERE
 from madkv_redis.redis_tests import alone, choose_seed, python_with_redis
 from madkv_redis.resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis
-from lab.checks import Place, kill, require, wait_until
+from lab.checks import Place, figure, kill, require, wait_until
 from lab.processes import JOINED, read, running
 
 ALL_EVENTS = ("--notify_keyspace_events", "KEA")
@@ -115,6 +115,24 @@ def test_redis_subscribers_and_caches_hear_what_a_real_redis_tells(place: Place)
             found = [f"{step}: Redis sends {redis}, madkv-redis {ours}"
                      for (step, ours), (_, redis) in zip(play(port, version), play(other, version)) if ours != redis]
             require(not found, f"version {version}:\n" + "\n".join(found))
+
+
+def test_redis_writers_of_one_key_take_turns_and_each_write_is_told(place: Place) -> None:
+    """Fifty connections at once, with plain commands and with transactions that have other keys, too."""
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster, contextlib.ExitStack() as stack:
+        port = stack.enter_context(madkv_redis(place, "--manager_addrs", cluster.manager_addrs, *ALL_EVENTS))
+        listener, *writers = (stack.enter_context(Speaker(port)) for _ in range(51))
+        listener.call("SUBSCRIBE", "__keyspace@0__:hot")
+        for number, writer in enumerate(writers[25:]):
+            writer.pipeline([["MULTI"], ["SET", number, 1], ["APPEND", "hot", "x"]])
+        for number, writer in enumerate(writers):
+            writer.send(*(["APPEND", "hot", "x"] if number < 25 else ["EXEC"]))
+        sizes = [writer.read() for writer in writers[:25]] + [writer.read()[1] for writer in writers[25:]]
+        require(sorted(sizes) == list(range(1, 51)), f"the sizes were {sizes}")
+        calls = figure(cluster, "s0.0", "kv.look_calls") + figure(cluster, "s0.0", "kv.check_calls")
+        require(100 <= calls <= 300, f"50 commands took {calls} calls")
+        writers[0].call("DEL", "hot")
+        expect(listener, *([b"message", b"__keyspace@0__:hot", event] for event in [b"set"] * 50 + [b"del"]))
 
 
 def test_redis_notifications_name_three_events_and_refuse_other_channels(place: Place) -> None:

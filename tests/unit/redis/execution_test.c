@@ -435,12 +435,12 @@ TEST(test_execution_runs_scripts_between_multi_and_exec)
 }
 
 /* As the loop does it, for all of them but the last one, which comes when the pairs are read. */
-static struct execution *do_together(struct script_lines *lines, struct execution **executions,
+static struct execution *do_together(struct key_lines *lines, struct execution **executions,
                                      int count)
 {
     for (int i = 0; i < count - 1; i++)
-        ck_assert(script_lines_add(lines, executions[i]));
-    struct execution *several = script_lines_next(lines, 0);
+        ck_assert(key_lines_add(lines, executions[i]));
+    struct execution *several = key_lines_next(lines, 0);
     latecomer = executions[count - 1];
     line_of_latecomer = lines;
     wire_writer_clear(&said);
@@ -463,31 +463,31 @@ static void expect_answer(const struct execution *execution, const char *text)
 
 TEST(test_lines_run_scripts_together_that_wait_for_the_same_key)
 {
-    struct script_lines *lines = script_lines_new();
+    struct key_lines *lines = key_lines_new();
     struct execution *executions[] = {begin_execution(ADD), begin_execution(ADD),
                                       begin_execution(ADD)};
     struct execution *several = do_together(lines, executions, 3);
     ck_assert(span_equal(wire_writer_span(&calls), span_text("look script check ")));
     for (int i = 0; i < 3; i++)
         expect_answer(executions[i], (const char *[]){":1\r\n", ":2\r\n", ":3\r\n"}[i]);
-    script_lines_part(lines, several); /* as if it had failed: one after the other */
-    ck_assert_ptr_eq(script_lines_next(lines, 0), executions[0]);
-    ck_assert_ptr_null(script_lines_next(lines, 0));
-    script_lines_hurry(lines, WIRE_SECOND); /* that one takes long */
-    ck_assert_ptr_eq(script_lines_next(lines, 0), executions[1]);
+    key_lines_part(lines, several); /* as if it had failed: one after the other */
+    ck_assert_ptr_eq(key_lines_next(lines, 0), executions[0]);
+    ck_assert_ptr_null(key_lines_next(lines, 0));
+    key_lines_hurry(lines, WIRE_SECOND); /* that one takes long */
+    ck_assert_ptr_eq(key_lines_next(lines, 0), executions[1]);
     execution_free(&several);
     for (int i = 0; i < 3; i++) {
-        script_lines_leave(lines, executions[i]);
+        key_lines_leave(lines, executions[i]);
         execution_free(&executions[i]);
     }
-    ck_assert_ptr_null(script_lines_next(lines, 0));
-    script_lines_free(&lines);
+    ck_assert_ptr_null(key_lines_next(lines, 0));
+    key_lines_free(&lines);
 }
 
 /* What was read before a command came may have changed before that, too. */
 TEST(test_lines_look_again_for_a_script_that_came_late)
 {
-    struct script_lines *lines = script_lines_new();
+    struct key_lines *lines = key_lines_new();
     struct execution *executions[] = {begin_execution(READ), begin_execution(READ)};
     set_key("a", "old");
     meanwhile = "a";
@@ -497,9 +497,9 @@ TEST(test_lines_look_again_for_a_script_that_came_late)
         expect_answer(executions[i], "$6\r\ntheirs\r\n");
         execution_free(&executions[i]);
     }
-    script_lines_leave(lines, several);
+    key_lines_leave(lines, several);
     execution_free(&several);
-    script_lines_free(&lines);
+    key_lines_free(&lines);
 }
 
 /* In one spelling; not what can be no name, nor what strangers say. */

@@ -20,7 +20,7 @@ size_t fate_from;
 size_t fate_until;
 void (*on_order)(struct execution *execution, struct wire_writer *order);
 struct execution *latecomer;
-struct script_lines *line_of_latecomer;
+struct key_lines *line_of_latecomer;
 
 void setup(void)
 {
@@ -153,13 +153,13 @@ static int64_t pairs_in_store(void)
 }
 
 /* What the process for scripts does, or `on_order` in its place. */
-static void run_script(struct execution *execution)
+void run_script(struct execution *execution)
 {
     struct wire_writer order = {0}, report = {0};
     wire_write_raw(&calls, span_text("script "));
     if (latecomer != NULL) {
-        ck_assert(script_lines_add(line_of_latecomer, latecomer));
-        script_lines_join(execution, 0);
+        ck_assert(key_lines_add(line_of_latecomer, latecomer));
+        key_lines_join(execution, 0);
     }
     latecomer = NULL;
     execution_write_order(execution, &order);

@@ -3,7 +3,7 @@
 #define MADKV_TESTS_UNIT_REDIS_STAGE_H
 
 #include "client/redis/base/lacks.h"
-#include "client/redis/commands/script_lines.h"
+#include "client/redis/commands/key_lines.h"
 #include "client/redis/commands/session.h"
 #include "client/redis/commands/execution_script.h"
 #include "server/machine/kv_machine.h"
@@ -37,12 +37,13 @@ extern size_t fate_until;              /* ... and from that one on */
 extern void (*on_order)(struct execution *execution, struct wire_writer *order);
 extern struct execution
     *latecomer; /* a script that comes when the pairs of another one are read ... */
-extern struct script_lines *line_of_latecomer; /* ... and joins it */
+extern struct key_lines *line_of_latecomer; /* ... and joins it */
 
 void setup(void);
 void teardown(void);
 void set_key(const char *key, const char *value);
 void serve_call(const struct client_call *call, struct client_done *done);
+void run_script(struct execution *execution);
 void execute(struct execution *execution);
 void say(const char *line);
 /* Says a line; the answer and the calls that it took have to be these. calls_text: NULL: any. */
