@@ -42,6 +42,14 @@ bool lacks_name(struct span command, struct span subcommand, char name[LACKS_NAM
     return true;
 }
 
+/* Returns true if the list has the first `size` bytes of the name between two commas. */
+static bool is_listed(const char *list, const char *name, size_t size)
+{
+    char wanted[LACKS_NAME_BYTES + 2];
+    snprintf(wanted, sizeof wanted, ",%.*s,", (int)size, name);
+    return strstr(list, wanted) != NULL;
+}
+
 bool lacks_is_of_redis(const char *name)
 {
     static const char all[] =
@@ -66,9 +74,15 @@ bool lacks_is_of_redis(const char *name)
         "ZRANGEBYLEX,ZRANGEBYSCORE,ZRANGESTORE,ZRANK,ZREM,ZREMRANGEBYLEX,ZREMRANGEBYRANK,"
         "ZREMRANGEBYSCORE,ZREVRANGE,ZREVRANGEBYLEX,ZREVRANGEBYSCORE,ZREVRANK,ZSCORE,ZUNION,"
         "ZUNIONSTORE,";
-    char wanted[LACKS_NAME_BYTES + 2];
-    snprintf(wanted, sizeof wanted, ",%s,", name);
-    return strstr(all, wanted) != NULL;
+    return is_listed(all, name, strlen(name));
+}
+
+bool lacks_is_banned(const char *name)
+{
+    static const char all[] =
+        ",ACL,BGREWRITEAOF,BGSAVE,CLIENT KILL,CLIENT PAUSE,CLUSTER,CONFIG REWRITE,CONFIG SET,DEBUG,"
+        "FAILOVER,MIGRATE,MODULE,PSYNC,REPLCONF,REPLICAOF,SAVE,SCRIPT DEBUG,SHUTDOWN,SLAVEOF,SYNC,";
+    return is_listed(all, name, strlen(name)) || is_listed(all, name, strcspn(name, " "));
 }
 
 bool lacks_add(struct lacks *self, const char *name)

@@ -18,6 +18,9 @@ void lacks_free(struct lacks **self);
 bool lacks_name(struct span command, struct span subcommand, char name[LACKS_NAME_BYTES]);
 /* Returns true if Redis 7 has the command that lacks_name wrote, and madkv-redis does not. */
 bool lacks_is_of_redis(const char *name);
+/* Returns true if an engine refuses the command that lacks_name wrote. The ban itself is in the
+ * engine's settings (child_files.c). */
+bool lacks_is_banned(const char *name);
 /* Adds a name that lacks_name wrote. True: it is new. */
 bool lacks_add(struct lacks *self, const char *name);
 /* How many names there are; 0 for NULL. */

@@ -53,7 +53,8 @@ struct loop *loop_new(const struct loop_config *config)
     self->lines = key_lines_new();
     TAILQ_INIT(&self->joined);
     self->host->scripts = script_texts_new(random_u64());
-    self->lacks = lacks_new();
+    self->refusals =
+        (struct refusals){.say = config->net.notice, .argument = config->net.notice_argument};
     loop_begin_news(self);
     watch(self, self->bell, &self->bell);
     watch(self, census_descriptor(self->census), self->census);
@@ -86,18 +87,6 @@ void loop_say_closed(struct loop *self, const struct connection *connection, con
     char line[SESSION_ADDRESS_BYTES + 256];
     snprintf(line, sizeof line, "closed the connection from %s: %s", connection->session.address,
              why);
-    loop_say(self, line);
-}
-
-void loop_tell_lack(struct loop *self, const char *name, bool in_script)
-{
-    char line[2 * LACKS_NAME_BYTES];
-    if (!lacks_add(self->lacks, name))
-        return;
-    if (in_script)
-        snprintf(line, sizeof line, "scripts call %s, which they cannot use here", name);
-    else
-        snprintf(line, sizeof line, "clients call %s, which is missing here", name);
     loop_say(self, line);
 }
 
@@ -218,7 +207,7 @@ void loop_free(struct loop **self_p)
     gather_free(&self->gather);
     loop_free_orphans(self);
     census_free(&self->census);
-    lacks_free(&self->lacks);
+    refusals_end(&self->refusals);
     cursors_free(&self->host->cursors);
     script_children_free(&self->scripts);
     key_lines_free(&self->lines);

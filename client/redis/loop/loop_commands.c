@@ -23,7 +23,8 @@ static void remark(struct loop *self, enum session_remark which)
 {
     static const char *const lines[SESSION_REMARKS] = {
         [SESSION_REMARK_CHANNEL] = "clients subscribe to channels that are missing here: only "
-                                   "keyspace notifications and invalidations are served",
+                                   "keyspace notifications and invalidations are served; "
+                                   "--engine serves all",
         [SESSION_REMARK_EVENTS] = "clients subscribe to keyspace notifications, which are off: "
                                   "turn them on with --notify_keyspace_events or CONFIG SET",
     };
@@ -39,7 +40,7 @@ static void tell_of(struct loop *self, struct session *session)
         loop_begin_census(self);
     session->wants_count = false;
     if (session->lacks[0] != '\0')
-        loop_tell_lack(self, session->lacks, false);
+        refusals_tell_missing(&self->refusals, session->lacks, false);
     session->lacks[0] = '\0';
     remark(self, session->remark);
     session->remark = SESSION_REMARK_NONE;
@@ -58,6 +59,7 @@ static bool take_command(struct loop *self, struct connection *connection, bool 
         is_quiet && session->refusal[0] != '\0' && strcmp(command->name, "exec") == 0;
     bool has_cursor =
         is_quiet && (command->flags & COMMAND_CURSOR) != 0 && session->chosen.is_known;
+    bool repeats_refusal = session->refusal[0] != '\0';
     session->now = self->now;
     session->unix_ms = self->unix_ms;
     const struct resp_answer answer = {.out = &self->answer, .is_3 = session->chosen.is_3};
@@ -78,6 +80,8 @@ static bool take_command(struct loop *self, struct connection *connection, bool 
         add_job(self, connection, execution);
         return true;
     }
+    if (command != NULL && !repeats_refusal)
+        refusals_tell_answer(&self->refusals, command->name, wire_writer_span(&self->answer));
     connection_answer(connection, wire_writer_span(&self->answer));
     loop_charge(self, connection, self->answer.size);
     if (ends_refused || has_cursor)

@@ -17,7 +17,7 @@
 #include "client/redis/loop/connection.h"
 #include "client/redis/commands/batch.h"
 #include "client/redis/commands/gather.h"
-#include "client/redis/base/lacks.h"
+#include "client/redis/commands/refusals.h"
 #include "client/redis/loop/lanes.h"
 #include "client/redis/loop/loop.h"
 #include "client/redis/script/script_child.h"
@@ -41,7 +41,7 @@ struct loop {
     struct loop_config config;
     struct host *host;               /* in config */
     struct session_list sessions;    /* of all connections */
-    struct lacks *lacks;             /* commands that somebody wanted, and there are none */
+    struct refusals refusals;        /* that the log has named */
     struct lanes *lanes;             /* the store's clients */
     struct gather *gather;           /* reads that are about to leave */
     struct script_children *scripts; /* run those of clients */
@@ -85,8 +85,6 @@ static inline void loop_charge(struct loop *self, struct connection *connection,
 {
     wire_port_charge(&self->port, &connection->tcp, connection->tcp.bytes + bytes);
 }
-/* Logs that a client or a script called a missing command, once for each name. */
-void loop_tell_lack(struct loop *self, const char *name, bool in_script);
 
 /* --- loop_connections.c ----------------------------------------------------------------------- */
 

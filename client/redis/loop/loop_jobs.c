@@ -134,9 +134,11 @@ static void finish(struct loop *self, struct job *job, size_t size)
     struct connection *connection = job->connection;
     const struct execution *execution = job->execution;
     const struct wire_writer *out = connection_place_of(job);
+    const struct span answer = span_of(out->data + out->size - size, size);
+    refusals_tell_answer(&self->refusals,
+                         execution->is_exec ? "exec" : execution->said[0]->command->name, answer);
     if (execution->is_exec || execution_has_flag(execution, COMMAND_CURSOR))
-        loop_guard_error(self, connection, execution->is_exec,
-                         span_of(out->data + out->size - size, size));
+        loop_guard_error(self, connection, execution->is_exec, answer);
     if (has_timed_out(execution))
         connection->overdue_at = self->now;
     loop_charge(self, connection, size);
@@ -283,7 +285,7 @@ static void take_script(void *loop, struct execution *execution)
     struct loop *self = loop;
     struct job *job = execution->owner;
     for (size_t i = 0; i < lacks_count(execution->lacks); i++)
-        loop_tell_lack(self, lacks_at(execution->lacks, i), true);
+        refusals_tell_missing(&self->refusals, lacks_at(execution->lacks, i), true);
     if (execution_has_unnamed(execution) && execution->members != NULL)
         execution_lose_report(execution,
                               "TRYAGAIN one of several scripts uses keys that it does not name");

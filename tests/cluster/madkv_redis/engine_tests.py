@@ -92,6 +92,13 @@ def test_engine_clients_meet_whichever_process_they_use(place):
                 answer = one.call(*command.split())
                 require(isinstance(answer, Said) and ("NOPERM" in str(answer) or "not allowed" in str(answer)),
                         f"{command} was answered {answer}")
+                if command.startswith("CONFIG"):
+                    require("--notify_keyspace_events" in owner.wait_says("refused CONFIG SET,"), owner.log())
+                    require(isinstance(one.call("GET"), Said) and isinstance(one.call(*command.split()), Said), "taken")
+            for command in DENIED.split("|"):
+                owner.wait_says(f"refused {command.split()[0]}")
+            owner.wait_says("refused CLIENT KILL")
+            require(owner.log().count(": refused ") == len(DENIED.split("|")), owner.log())
         with other.speaker() as speaker:
             speaker.link.sendall(encode(["INCR", "n"]) * 20000)
             speaker.link.shutdown(socket.SHUT_WR)

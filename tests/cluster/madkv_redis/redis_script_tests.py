@@ -313,8 +313,8 @@ def test_redis_log_names_once_each_command_that_scripts_miss(place):
         require("Unknown Redis command" in str(speaker.call("EXEC")), "HGET was taken")
         with open(place.path(f"madkv-redis.{port}"), encoding="ascii") as log:
             missing = [line.split("scripts call ")[1] for line in log if "scripts call" in line]
-        require(missing == [f"{name}, which they cannot use here\n" for name in ("ZADD", "KEYS", "HGET")],
-                f"the log says {missing}")
+        require(missing == [f"{name}, which they cannot use here; with --engine a real Redis serves it\n"
+                            for name in ("ZADD", "KEYS", "HGET")], f"the log says {missing}")
         require(speaker.call("EVAL", hider, 1, "a", *(f"none{i}" for i in range(200))) == 1, "many names were too many")
 
 

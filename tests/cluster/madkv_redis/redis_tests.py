@@ -3,6 +3,7 @@
 import contextlib
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -15,7 +16,7 @@ from madkv_redis import HERE
 from madkv_redis.resp import Said, Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import kill, require, wait_until
-from lab.processes import JOINED, execute, running, wait_listening, write
+from lab.processes import JOINED, execute, read, running, wait_listening, write
 
 KEYS = ("a", "b", "c", "d")
 LIVES = ("TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME")
@@ -293,10 +294,14 @@ def test_redis_monitors_find_what_they_read(place):
             require(call(command, "HELP")[-2:] == ["HELP", "    Prints this help."], f"{command} HELP failed")
         for words in (["lpush", "a", 1], ["LPUSH", "b", 1], ["CLIENT", "KILL", 1], ["bad\nname"]):
             require(isinstance(call(*words), Said), f"{words} was taken")
-        with open(place.path(f"madkv-redis.{port}"), encoding="ascii") as log:
-            missing = [line.split("clients call ")[1] for line in log if "clients call" in line]
-        require(missing == ["LPUSH, which is missing here\n", "CLIENT KILL, which is missing here\n"],
-                f"the log says {missing}")
+        for words in (["SETRANGE", "a", 2**21, "x"], ["MULTI"], ["SUBSCRIBE", "a"], ["GET", "a"], ["EXEC"]):
+            call(*words)
+        log = read(place.path(f"madkv-redis.{port}"))
+        missing = [line.split("clients call ")[1] for line in log.splitlines() if "clients call" in line]
+        require(missing == ["LPUSH, which is missing here; with --engine a real Redis serves it",
+                            "CLIENT KILL, which is missing here"], f"the log says {missing}")
+        refused = re.findall(r": refused (\w+) .*; (?:with )?(--\w+)", log)
+        require(refused == [("CONFIG", "--password_file"), ("SETRANGE", "--engine"), ("SUBSCRIBE", "--engine")], log)
 
 
 def test_redis_commands_reach_every_partition(place):

@@ -38,6 +38,7 @@ struct child *child_new(const struct child_config *config)
     self->set = epoll_create1(EPOLL_CLOEXEC);
     assert(self->set >= 0);
     self->run = NO_RUN;
+    self->banned = lacks_new();
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, a trial's exit status is lost */
     if (config->parent[0] != '\0')
         folder_sweep(config->parent);
@@ -48,6 +49,7 @@ void child_free(struct child **self)
 {
     child_stop(*self);
     close((*self)->set);
+    lacks_free(&(*self)->banned);
     free(*self);
     *self = NULL;
 }
@@ -277,6 +279,19 @@ static void say_if_full(struct child *self, wire_time now, uint64_t refusals)
     run->complain_at = now + COMPLAINT_PAUSE;
 }
 
+/* Many programs ignore the error, and then miss what they asked for. */
+static void say_banned(const struct child *self, const char *name)
+{
+    const char *remedy = "";
+    if (strcmp(name, "CONFIG SET") == 0)
+        remedy = "; --notify_keyspace_events, --engine_memory_mb and --password_file set "
+                 "notifications, memory and a password";
+    else if (strstr(name, "SAVE") != NULL || strstr(name, "SYNC") != NULL)
+        remedy = "; --engine_export copies the data";
+    wire_warn("engine %s: refused %s, since clients may not administer an engine%s",
+              self->config->name, name, remedy);
+}
+
 /* Beyond maxmemory Redis refuses only the commands that may grow the data. */
 static void set_limit(struct child *self, bool is_full)
 {
@@ -300,11 +315,14 @@ static wire_time info_period(const struct child_run *run)
 static void take_info(struct child *self, struct role *role, wire_time now, struct span answer)
 {
     struct child_run *run = &self->run;
-    const struct info info = info_read(answer);
+    const size_t told = lacks_count(self->banned);
+    const struct info info = info_read(answer, self->banned);
     const bool has_started = !run->is_loaded && info.is_loaded;
     const uint64_t work_us =
         info.work_us - (info.work_us < run->info.work_us ? 0 : run->info.work_us);
     say_if_full(self, now, info.refusals);
+    for (size_t i = told; i < lacks_count(self->banned); i++)
+        say_banned(self, lacks_at(self->banned, i));
     if (info.evictions > run->info.evictions)
         wire_say_gated(&self->gate, now,
                        "engine %s: closed a client's connection: the commands and replies of all "
@@ -344,7 +362,7 @@ static void weigh(struct child *self, struct role *role, wire_time now)
 
 static void take_weight(struct child *self, struct role *role, wire_time now, struct span answer)
 {
-    if (child_check_weight(self, info_read(answer).data_bytes) != NULL)
+    if (child_check_weight(self, info_read(answer, NULL).data_bytes) != NULL)
         give_up(self, role, now, false);
     else
         role_take_pong(role, now);

@@ -84,6 +84,7 @@ struct child {
     char problem[ROLE_LINE_BYTES];     /* the last one that was returned */
     struct child_run run;              /* the current one */
     struct wire_say_gate gate;         /* of lines about closed connections */
+    struct lacks *banned;              /* commands that the log has named as refused */
 };
 
 /* Formats self->problem, and returns it. */

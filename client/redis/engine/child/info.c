@@ -7,6 +7,7 @@
 #include "client/redis/engine/rules/scanner.h"
 
 #define COMMAND_LINE "\ncmdstat_"
+#define REJECTED ",rejected_calls="
 
 /* Returns the sum of the numbers that follow `name`. */
 static uint64_t sum_of(const char *text, const char *name)
@@ -35,6 +36,23 @@ static uint64_t sum_work(const char *text)
     return sum;
 }
 
+/* A line begins as "cmdstat_config|set:calls=0". Redis also counts a command as rejected if it has
+ * too few words, or if memory is full. */
+static void add_banned(const char *text, struct lacks *banned)
+{
+    char name[LACKS_NAME_BYTES];
+    for (const char *at = strstr(text, COMMAND_LINE); at != NULL; at = strstr(at, COMMAND_LINE)) {
+        at += strlen(COMMAND_LINE);
+        const char *count = strstr(at, REJECTED);
+        if (count == NULL || count[strlen(REJECTED)] == '0')
+            continue;
+        const struct span command = span_of(at, strcspn(at, "|:"));
+        at += command.size + (at[command.size] == '|');
+        if (lacks_name(command, span_of(at, strcspn(at, ":")), name) && lacks_is_banned(name))
+            lacks_add(banned, name);
+    }
+}
+
 /* Valkey also has a line redis_version, which stays at 7.2. */
 static struct engine_version read_version(const char *text)
 {
@@ -46,7 +64,7 @@ static struct engine_version read_version(const char *text)
     return version;
 }
 
-struct info info_read(struct span answer)
+struct info info_read(struct span answer, struct lacks *banned)
 {
     char *text = wire_calloc(answer.size + 1, 1);
     memcpy(text, answer.data, answer.size);
@@ -65,6 +83,8 @@ struct info info_read(struct span answer)
         .is_logging = strstr(text, "\naof_enabled:0") == NULL,
         .is_rewriting = strstr(text, "\naof_rewrite_in_progress:0") == NULL,
         .has_rewritten = strstr(text, "\naof_last_bgrewrite_status:ok") != NULL};
+    if (banned != NULL)
+        add_banned(text, banned);
     free(text);
     return info;
 }

@@ -2,6 +2,7 @@
 #ifndef MADKV_CLIENT_REDIS_ENGINE_INFO_H
 #define MADKV_CLIENT_REDIS_ENGINE_INFO_H
 
+#include "client/redis/base/lacks.h"
 #include "client/redis/engine/rules/pairs.h"
 
 #define INFO_COMMAND "INFO server persistence memory stats keyspace errorstats commandstats"
@@ -20,6 +21,7 @@ struct info {
     bool has_rewritten;            /* the last snapshot did not fail */
 };
 
-struct info info_read(struct span answer);
+/* Adds the banned commands that clients have called to `banned`, unless that is NULL. */
+struct info info_read(struct span answer, struct lacks *banned);
 
 #endif
