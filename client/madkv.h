@@ -66,8 +66,9 @@ struct madkv_options {
     const char *server_addrs;  /* instead: the replicas of a service that has no managers */
     int64_t timeout_ms;        /* a call gives up after it; 0: never */
     void (*notice)(void *argument, const char *line); /* NULL, or told when the service cannot be
-                                                       * reached, why, and when it can be again; and
-                                                       * who is ahead, once a lock has waited a second */
+                                                       * reached, why, and when it can be again; who
+                                                       * is ahead, once a lock has waited a second; and
+                                                       * that a watch sees one partition of several */
     void *notice_argument;                            /* passed to notice */
     bool watch;  /* a call ends with MADKV_HUNG_UP when `watched` hangs up or fails */
     int watched; /* a descriptor, e.g. the output that answers are for */

@@ -217,6 +217,13 @@ struct refresh {
     uint64_t hold_tag;         /* of the first question since then; 0: a server has answered */
 };
 
+/* What watches of a prefix have learned of servers without managers. */
+enum coverage {
+    COVERAGE_EXPECTED, /* the questions expect all hash slots, and no server has refused that */
+    COVERAGE_REFUSED,  /* a server has refused that ... */
+    COVERAGE_PARTIAL,  /* ... and has then answered for its own slots */
+};
+
 struct client_core {
     struct client_home home;     /* its cluster */
     struct refresh refresh;      /* see there */
@@ -229,6 +236,7 @@ struct client_core {
     bool keeps_list;       /* see config */
     bool fixed;            /* no managers: the addresses are the only partition's */
     uint64_t whole_share;     /* with needs_all_slots: the share of all hash slots; else 0 */
+    enum coverage coverage;   /* of watches, if there is a whole_share */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
     bool hedges_at_once;   /* see config */
     uint8_t window;        /* see config */

@@ -266,6 +266,8 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         refuse_session(core, &answer->group->sessions[request->may_wait]);
         return;
     }
+    if (request->watch != NULL && wrong_group && watch_ask_plainly(core, request))
+        return;
     if (request->watch != NULL && wrong_group && has_moved(core, answer)) {
         watch_moved(core, request);
         return;

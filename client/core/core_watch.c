@@ -87,6 +87,13 @@ static enum wire_watch_mode mode_of(const struct watch_part *part)
     return part->request->sends.first == 0 ? WIRE_WATCH_WAIT : WIRE_WATCH_NOW;
 }
 
+/* Only a refusal tells a client without managers that its servers lack some hash slots. */
+static uint64_t expected_share(const struct client_core *core, const struct group *group)
+{
+    bool expects_all = core->whole_share != 0 && core->coverage == COVERAGE_EXPECTED;
+    return expects_all ? core->whole_share : group->share;
+}
+
 void watch_aim(struct client_core *core, struct group *group, struct request *request)
 {
     const struct watch *watch = request->watch;
@@ -94,9 +101,10 @@ void watch_aim(struct client_core *core, struct group *group, struct request *re
     struct wire_question question = {.topic = watch->topic,
                                      .keys_only = watch->keys_only,
                                      .mode = mode_of(part),
-                                     .progress = watch_progress(part),
-                                     .share = watch->topic.is_prefix ? group->share : 0};
+                                     .progress = watch_progress(part)};
     struct wire_writer bytes = {0};
+    if (watch->topic.is_prefix)
+        question.share = expected_share(core, group);
     if (part->asks_goal)
         question.progress.place = (struct wire_place){0};
     wire_question_encode(&question, &bytes);
@@ -262,6 +270,8 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
         return;
     }
     note_answer(watch, part);
+    if (watch->topic.is_prefix && core->coverage == COVERAGE_REFUSED)
+        core->coverage = COVERAGE_PARTIAL;
     if (part->asks_goal) {
         drop_question(core, part);
         part->goal = part->news.progress.place;
@@ -280,6 +290,16 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
         lose(core, watch);
     }
     advance(core, watch);
+}
+
+bool watch_ask_plainly(struct client_core *core, struct request *request)
+{
+    if (core->whole_share == 0 || request->share != core->whole_share)
+        return false;
+    if (core->coverage == COVERAGE_EXPECTED)
+        core->coverage = COVERAGE_REFUSED;
+    request_enqueue(core, request);
+    return true;
 }
 
 /* With managers, the next shape either repeats the question or causes a RESET. Without them no
@@ -459,6 +479,11 @@ bool client_core_has_watch(const struct client_core *core, uint64_t id)
 size_t client_core_watching(const struct client_core *core)
 {
     return core->watch_count;
+}
+
+bool client_core_watches_part(const struct client_core *core)
+{
+    return core->coverage == COVERAGE_PARTIAL;
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */

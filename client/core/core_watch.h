@@ -50,6 +50,10 @@ bool client_core_has_watch(const struct client_core *core, uint64_t id);
 /* Returns the number of open watches that have not failed. */
 size_t client_core_watching(const struct client_core *core);
 
+/* Returns true once a watch of a prefix has had an answer from servers that are one partition of
+ * several. Only a core with needs_all_slots finds that out. */
+bool client_core_watches_part(const struct client_core *core);
+
 /* Takes the next event. False: none is waiting. */
 bool client_core_next_event(struct client_core *core, uint64_t id, struct client_event *event);
 /* The caller is ready for the next DONE. Events that it has not taken come with that one. */

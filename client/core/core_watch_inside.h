@@ -61,6 +61,9 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
                     struct buf *payload);
 /* Fails the watch: tells the caller, and sends no more questions. */
 void watch_fail(struct client_core *core, struct watch *watch, enum client_reason reason);
+/* A server has refused the question with WRONG_GROUP. If the question expected all hash slots of
+ * servers without managers, asks again without that, and returns true. */
+bool watch_ask_plainly(struct client_core *core, struct request *request);
 /* The partition has refused the question, since its hash slots are not those that the client
  * expects. */
 void watch_moved(struct client_core *core, struct request *request);

@@ -67,6 +67,7 @@ struct client_net {
     enum client_trouble said;        /* what was said last; NONE: that all is well */
     wire_time said_at;               /* when */
     wire_time said_since;            /* since when, as it was said */
+    bool has_said_part;              /* a notice has said that watches see one partition */
     const char *shortage;            /* see client_net_shortage */
     char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* see client_net_refusal */
 };
@@ -543,6 +544,12 @@ static void say_change(struct client_net *self, wire_time now)
 {
     if (self->config.notice == NULL)
         return;
+    if (!self->has_said_part && client_core_watches_part(self->core)) {
+        self->has_said_part = true;
+        self->config.notice(self->config.notice_argument,
+                            "these servers are one partition of several, so a watch or mirror of a prefix "
+                            "sees only their keys; give the managers' addresses to see all");
+    }
     struct client_health health = client_core_health(self->core);
     if (health.trouble == CLIENT_TROUBLE_NONE) {
         /* With nothing under way nothing is known. */

@@ -9,6 +9,7 @@ import threading
 
 import releases
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags
+from python_tests import holds
 from shell_tests import Shell
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, Failure, figure, require, wait_until
@@ -18,9 +19,9 @@ from lab.processes import read, write
 class Lines:
     """A program that goes on, and the lines that it prints."""
 
-    def __init__(self, command):
+    def __init__(self, command, stderr=None):
         self.process = local.start_with_parent(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
-                                               env={**os.environ, **SANITIZER_ENV})
+                                               stderr=stderr, env={**os.environ, **SANITIZER_ENV})
         self._lines = queue.Queue()
         threading.Thread(target=self._read, daemon=True).start()
 
@@ -188,6 +189,38 @@ def test_watcher_that_was_away_too_long_is_told_and_gets_a_new_list(place):
         watcher.expect("PAIR k 2", "CURRENT")
     with watcher, service(address):
         watcher.expect("RESET", "CURRENT")
+
+
+def test_watch_of_one_partition_of_several_goes_on_with_one_notice(place):
+    """A watch of one key, or by the managers, gives none. Python passes on the notice of the C library."""
+    why = "one partition of several"
+    with place.cluster(1, 2, 1) as cluster, open(place.path("said"), "wb") as said:
+        address = cluster.topology.address("s0.0")
+        calls(["--manager_addrs", cluster.manager_addrs], "PUT pear ripe\nPUT apple red\n")
+        client = local.program_path("madkv-client")
+        with Lines([client, "--server_addrs", address, "watch"], said) as part, \
+                Lines([client, "--server_addrs", address, "watch", "pear"], said) as one, \
+                Lines([client, "--manager_addrs", cluster.manager_addrs, "watch", "--prefix", "p"], said) as whole:
+            for watcher in (part, one, whole):
+                watcher.expect("PAIR pear ripe", "CURRENT")
+            calls(["--server_addrs", address], "PUT pear gone\n")
+            part.expect("PUT pear gone")
+        require(read(said.name).count(why) == 1, read(said.name))
+        holds("""
+            import queue
+            said = queue.Queue()
+            with madkv.Client(server_addrs=sys.argv[1], notice=said.put).mirror(prefix="") as mirror:
+                mirror.sync()
+                assert mirror.get("pear") == b"gone" and mirror.get("apple") is None
+                assert sys.argv[2] in said.get(timeout=60)
+            async def main():
+                told = asyncio.Queue()
+                async with madkv.AsyncClient(server_addrs=sys.argv[1], notice=told.put_nowait) as kv:
+                    async with kv.watch(prefix="p") as events:
+                        assert (await anext(aiter(events))).key == b"pear"
+                        assert sys.argv[2] in await asyncio.wait_for(told.get(), 60)
+            asyncio.run(main())
+            """, address, why)
 
 
 def test_watch_says_that_a_released_server_cannot_do_it(place):

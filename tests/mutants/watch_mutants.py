@@ -67,4 +67,8 @@ WATCH_MUTANTS: list[tuple[str, ...]] = [
      "watch->deadline += core->now - watch->told_at;", "", "unit-client-core"),
     ("watch: RESET although another replica has the place", "client/core/core_watch.c",
      "i = 0; i < group->path.replica_count; i++) {", "i = 0; false; i++) {", "unit-client-core"),
+    ("watch: one partition of several is taken for all", "client/core/core_watch.c",
+     "core->coverage = COVERAGE_PARTIAL;", "core->coverage = COVERAGE_REFUSED;", "unit-client-core"),
+    ("watch: fails at one partition of several", "client/core/core_watch.c",
+     "if (core->whole_share == 0 || request->share", "if (true || request->share", "unit-client-core"),
 ]

@@ -297,6 +297,27 @@ TEST(test_time_that_the_caller_takes_over_events_does_not_count)
     world_expect_done(world, watch, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
 }
 
+/* The servers own all hash slots, or are one partition of several. */
+TEST_LOOP(test_watch_without_managers_learns_whether_it_sees_all_keys, 0, 2)
+{
+    const bool is_part = _i == 1;
+    const struct client_watching what = {.topic = {span_text("k"), true}};
+    world = world_new_with(0, 3, (struct client_core_config){.needs_all_slots = true});
+    watch = client_core_watch(world->core, world->now, &what, &world->out);
+    world_carry_out(world);
+    asked(0, WIRE_WATCH_SYNC, 0);
+    ck_assert_uint_eq(question.share, wire_slots_hash_of_all());
+    if (is_part) {
+        world_reply(world, &sent, WIRE_STATUS_WRONG_GROUP);
+        asked(0, WIRE_WATCH_SYNC, 0);
+        ck_assert_uint_eq(question.share, 0);
+    }
+    ck_assert(!client_core_watches_part(world->core));
+    tell(WIRE_WATCH_CURRENT, 10, NULL);
+    assert_event(CLIENT_EVENT_CURRENT);
+    ck_assert(client_core_watches_part(world->core) == is_part);
+}
+
 TEST(test_watches_of_a_client_are_bounded_and_numbered)
 {
     const struct client_watching what = {.topic.is_prefix = true};
