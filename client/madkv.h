@@ -53,8 +53,8 @@ enum madkv_outcome {
     MADKV_INVALID, /* an argument is not legal; nothing was sent */
     MADKV_HUNG_UP, /* the watched descriptor hung up, or memory ran out; a write may or may not be
                     * applied. Only madkv_close makes sense now */
-    MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
-                    * MADKV_WATCHES_MAX are open. Of madkv_lease_start: MADKV_LEASES_MAX are open */
+    MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight, or the call's queue is full; madkv_wait first.
+                    * Of madkv_watch: MADKV_WATCHES_MAX are open. Of madkv_lease_start: MADKV_LEASES_MAX are open */
     MADKV_LATE,    /* of madkv_wait: no call has ended in that time. Of madkv_lock_acquire: the lock stayed taken */
     MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch or lease is open */
 };
@@ -554,7 +554,7 @@ struct madkv_bytes madkv_lock_holder(struct madkv_bytes value);
  *     while (madkv_wait(kv, -1, &result) == MADKV_OK)
  *         continue;
  */
-#define MADKV_CALLS_MAX 64 /* calls in flight at once; the servers keep so many answers of a client */
+#define MADKV_CALLS_MAX 64 /* calls in flight at once, without madkv_set_queue */
 
 enum madkv_op {
     MADKV_PUT,
@@ -598,6 +598,21 @@ enum madkv_outcome madkv_start_scan_reverse(struct madkv *kv, const struct madkv
  * timeout_ms; 0: only sends what was begun and looks, -1: for ever. MADKV_LATE, MADKV_IDLE or
  * MADKV_HUNG_UP: *result is untouched. */
 enum madkv_outcome madkv_wait(struct madkv *kv, int64_t timeout_ms, struct madkv_result *result);
+/* Ends a call in flight at once; it is never sent again. madkv_wait still hands out its one result: MADKV_FAILED, or
+ * MADKV_UNKNOWN for a write that was sent and not refused, as after a time-out. A call that had ended keeps its result, and
+ * other numbers are ignored. Returns MADKV_OK, or MADKV_HUNG_UP for lack of memory. */
+enum madkv_outcome madkv_cancel(struct madkv *kv, uint64_t call);
+/* Lets any number of calls be in flight, for a program that serves many callers. Up to 256 for a partition are under way,
+ * and the others wait in its queue, so a dead partition holds up no other. Scans and transactions over partitions share
+ * one more queue, and keep no order with other calls.
+ *
+ * bytes: for all unfinished calls together, each with its key, its value and about 250 bytes more. A queue takes a call while
+ * it is empty or has fewer bytes than are still free; else the call gets MADKV_FULL. 0, the default: no queues. A clone
+ * has none. MADKV_INVALID: it would turn them on or off while calls are in flight. */
+enum madkv_outcome madkv_set_queue(struct madkv *kv, size_t bytes);
+/* With true, the calls that begin from now on do not time out in a queue: their time-out begins when they leave it. That suits
+ * a program that begins much work at once. */
+void madkv_set_timeout_from_turn(struct madkv *kv, bool from_turn);
 /* With false, the calls that begin from now on keep no order with others. Small writes to one partition share commits
  * either way, but ordered reads and transactions over partitions wait for all earlier calls on their key. */
 void madkv_set_ordered(struct madkv *kv, bool is_ordered);

@@ -6,6 +6,7 @@
 
 #include "client/madkv_renewer.h"
 #include "client/madkv.h"
+#include "client/net/dones.h"
 #include "client/net/net.h"
 #include "client/net/service.h"
 #include "wire/kv/check.h"
@@ -28,6 +29,8 @@ struct madkv {
     struct wire_reader unread; /* pairs of the last scan not taken yet */
     bool more;                 /* the last scan ended early, with pairs left */
     bool is_unordered;         /* see madkv_set_ordered */
+    size_t queue_bytes;        /* see madkv_set_queue */
+    bool timeout_from_turn;    /* see madkv_set_timeout_from_turn */
     atomic_bool is_manual;     /* see madkv_set_manual_renewal; other threads may clone it */
     struct wire_reader items;  /* items of the last check not taken yet */
     struct wire_writer body;   /* scratch: of a check */
@@ -35,9 +38,7 @@ struct madkv {
     enum client_reason reason; /* why the last call did not end well */
     char problem[HANDLE_PROBLEM_BYTES]; /* likewise, in words */
     size_t in_flight;          /* calls begun by madkv_start and not handed out by madkv_wait */
-    struct client_done *ended; /* results of calls and watches that wait, in order; owned */
-    size_t ended_count;        /* how many */
-    size_t ended_room;         /* capacity of `ended` */
+    struct client_dones ended; /* results of calls and watches that wait for madkv_wait */
     bool is_looped;            /* an event loop waits on the handle's descriptor */
     size_t open_watches;       /* neither ended, nor reported as failed by madkv_wait */
     uint64_t watch;            /* of the last result, whose events are being taken; 0: none */

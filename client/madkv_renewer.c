@@ -207,8 +207,10 @@ static wire_time advance_all(struct renewer *self)
             one->due = advance(self, one, now);
         due = wire_time_min(due, one->due);
         if (one->is_forgotten && (lease_is_clean(one->lease) || ++forgotten > FORGOTTEN_MAX)) {
-            if (one->lease->flight != LEASE_IDLE)
+            if (one->lease->flight != LEASE_IDLE) {
+                client_net_send(self->net, client_clock()); /* its delete gets one chance */
                 client_net_cancel(self->net, one->call);
+            }
             stop_watching(self, one);
             remove_lease(self, one);
         }

@@ -1,4 +1,4 @@
-/* Changes to a handle's settings: its key, its cluster, its partition, and the order of its calls. */
+/* Changes to a handle's settings: its key, its cluster, its partition, and the order and queues of its calls. */
 #include "client/madkv_inside.h"
 
 #include <stdio.h>
@@ -78,4 +78,18 @@ const struct client_service *client_service_of(const struct madkv *kv)
 void madkv_set_ordered(struct madkv *kv, bool is_ordered)
 {
     kv->is_unordered = !is_ordered;
+}
+
+enum madkv_outcome madkv_set_queue(struct madkv *kv, size_t bytes)
+{
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
+    if (kv->in_flight > 0 && (bytes == 0) != (kv->queue_bytes == 0))
+        return handle_invalid(kv, "turn the queues on or off while no call is in flight");
+    kv->queue_bytes = bytes;
+    return MADKV_OK;
+}
+
+void madkv_set_timeout_from_turn(struct madkv *kv, bool from_turn)
+{
+    kv->timeout_from_turn = from_turn;
 }

@@ -53,13 +53,14 @@ static void show_call(struct madkv_tx *tx, const struct tx_step *step)
     wire_writer_clear(&tx->request);
     wire_write_uint(&tx->request, step->call.op);
     wire_write_uint(&tx->request, (uint64_t)step->call.timeout);
+    wire_write_uint(&tx->request, step->call.may_wait);
     wire_write_bin(&tx->request, step->call.key);
     wire_write_bin(&tx->request, step->call.value);
     tx->state.request = handle_bytes(wire_writer_span(&tx->request));
     tx->state.keys = tx->keys;
     tx->state.key_count = count;
     tx->state.writes = !wire_kv_is_read(step->call.op);
-    tx->state.may_wait = step->may_wait;
+    tx->state.may_wait = step->call.may_wait;
 }
 
 enum madkv_outcome madkv_start_request(struct madkv *kv, const void *request, size_t size,
@@ -68,6 +69,7 @@ enum madkv_outcome madkv_start_request(struct madkv *kv, const void *request, si
     struct wire_reader in = wire_reader_of(span_of(request, size));
     struct client_call made = {.op = (enum wire_kv_op)wire_read_uint(&in, WIRE_KV_OPS - 1)};
     made.timeout = (wire_time)wire_read_uint(&in, UINT32_MAX);
+    made.may_wait = wire_read_uint(&in, 1) != 0;
     made.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     made.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
     made.unordered = made.op == WIRE_KV_TURN;

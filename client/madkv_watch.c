@@ -54,15 +54,16 @@ static bool drop_results(struct madkv *kv, uint64_t watch)
 {
     size_t kept = 0;
     bool failed = false;
-    for (size_t i = 0; i < kv->ended_count; i++) {
-        if (kv->ended[i].call != watch) {
-            kv->ended[kept++] = kv->ended[i];
+    for (size_t i = 0; i < kv->ended.count; i++) {
+        struct client_done *ended = &kv->ended.all[kv->ended.first];
+        if (ended[i].call != watch) {
+            ended[kept++] = ended[i];
             continue;
         }
-        failed = failed || kv->ended[i].outcome != CLIENT_OK;
-        buf_unref(&kv->ended[i].result);
+        failed = failed || ended[i].outcome != CLIENT_OK;
+        buf_unref(&ended[i].result);
     }
-    kv->ended_count = kept;
+    kv->ended.count = kept;
     return failed;
 }
 

@@ -69,6 +69,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->fixed = config->manager_count == 0;
     core->hedges_at_once = config->hedges_at_once;
     core->window = config->window != 0 ? config->window : WIRE_SESSION_WINDOW;
+    core->places = config->places != 0 ? config->places : CLIENT_PLACES;
     core->follows = config->follows;
     client_home_init(&core->home, config->follows != 0 ? config->follows : config->cluster, config->takes_any_cluster);
     core->is_eager = core->doubts_map = config->is_eager && !core->fixed;
@@ -100,8 +101,12 @@ static void call_free(struct client_core *core, struct call *call)
         request_free(core, &call->request);
     if (call->scan != NULL)
         scan_stop(core, call);
-    TAILQ_REMOVE(&core->calls, call, link);
-    core->call_count--;
+    if (call->queue != NULL)
+        queue_remove(core, call);
+    if (!call->is_queued) {
+        TAILQ_REMOVE(&core->calls, call, link);
+        core->call_count--;
+    }
     core->homeless_count -= call->homeless;
     assert(core->call_count > 0 || core->homeless_count == 0);
     free(call);
@@ -115,6 +120,9 @@ void client_core_destroy(struct client_core **core_p)
         return;
     while (!TAILQ_EMPTY(&core->calls))
         call_free(core, TAILQ_FIRST(&core->calls));
+    while (queue_oldest(core) != NULL)
+        call_free(core, queue_oldest(core));
+    free(core->queues);
     watches_free(core);
     if (core->map_request != NULL)
         request_free(core, &core->map_request);
@@ -151,18 +159,30 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->limit = from->limit;
     call->unordered = from->unordered;
     call->outwaits_others = from->outwaits_others;
+    call->may_wait = from->may_wait;
     call->context = from->context;
     call->key = span_of(bytes, from->key.size);
     call->value = span_of(bytes + from->key.size, from->value.size);
     call->key_hash = wire_hash(call->key);
+    call->submitted = core->now;
     call->timeout = from->timeout;
     call->deadline = from->timeout == 0 ? WIRE_NEVER : core->now + from->timeout;
+    return call;
+}
+
+void call_admit(struct client_core *core, struct call *call)
+{
+    struct call *before = TAILQ_LAST(&core->calls, call_queue);
+    while (before != NULL && before->id > call->id)
+        before = TAILQ_PREV(before, call_queue, link);
+    if (before == NULL)
+        TAILQ_INSERT_HEAD(&core->calls, call, link);
+    else
+        TAILQ_INSERT_AFTER(&core->calls, before, call, link);
     if (call->deadline < core->next_timeout)
         core->next_timeout = call->deadline;
-    TAILQ_INSERT_TAIL(&core->calls, call, link);
     core->call_count++;
     core->counters.calls++;
-    return call;
 }
 
 void call_end(struct client_core *core, struct call *call, enum client_outcome outcome,
@@ -179,6 +199,10 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
     effect->done.reason = reason;
     core->counters.failed += outcome == CLIENT_FAILED;
     core->counters.unknown += outcome == CLIENT_UNKNOWN;
+    if (outcome == CLIENT_UNKNOWN) {
+        effect->done.partition = call->request->group;
+        effect->done.session = call->request->session;
+    }
     if (call->request != NULL)
         session_release(core, call->request);
     if (outcome == CLIENT_FAILED)
@@ -229,7 +253,7 @@ static void time_out_calls(struct client_core *core)
 {
     if (core->now < core->next_timeout)
         return;
-    wire_time next_timeout = watches_time_out(core);
+    wire_time next_timeout = wire_time_min(watches_time_out(core), queue_time_out(core));
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         uint64_t id = call->id;
@@ -258,6 +282,8 @@ void core_begin(struct client_core *core, wire_time now, struct client_out *out)
 void core_finish(struct client_core *core)
 {
     if (!core->closed) {
+        if (core->queues != NULL)
+            queue_advance(core);
         refresh_advance(core);
         shape_advance(core);
         seats_advance(core);
@@ -285,7 +311,13 @@ uint64_t client_core_submit(struct client_core *core, wire_time now, const struc
         copy.value = span_of(NULL, 0);
     struct call *call = call_new(core, &copy);
     uint64_t id = call->id;
-    order_submit(core, call);
+    if (from->queue_bytes == 0) {
+        call_admit(core, call);
+        order_submit(core, call);
+    } else if (!queue_submit(core, call, from)) {
+        free(call);
+        id = 0;
+    }
     core_finish(core);
     return id;
 }
@@ -294,14 +326,16 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
                          struct client_out *out)
 {
     assert(ask->kind == WIRE_CALL_READ || ask->kind == WIRE_CALL_PLAIN ||
-           (ask->of_partition ? ask->kind == WIRE_CALL_WRITE || ask->kind == WIRE_CALL_PAUSE || ask->kind == WIRE_CALL_RESUME
+           (ask->of_partition ? ask->kind == WIRE_CALL_WRITE || ask->kind == WIRE_CALL_PAUSE || ask->kind == WIRE_CALL_RESUME ||
+                                    (ask->kind == WIRE_CALL_CLOSE && ask->session != 0)
                               : ask->kind == WIRE_CALL_TOPOLOGY));
-    assert(!core->fixed && ask->timeout >= 0);
+    assert((!core->fixed || ask->kind == WIRE_CALL_CLOSE) && ask->timeout >= 0);
     if (core->closed || core->call_count >= CLIENT_CALLS_MAX)
         return 0;
     core_begin(core, now, out);
     struct call *call = call_new(
         core, &(struct client_call){.value = ask->body, .timeout = ask->timeout, .context = ask->context});
+    call_admit(core, call);
     call->is_ask = true;
     call->outwaits_others = !core->is_tool;
     call->session = ask->session;
@@ -318,13 +352,60 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
     return id;
 }
 
+/* Returns the unfinished call with that id, or NULL. */
+static struct call *call_find(struct client_core *core, uint64_t id)
+{
+    struct call *call = queue_find(core, id);
+    if (call == NULL)
+        call = call_behind(core, id - 1);
+    return call != NULL && call->id == id ? call : NULL;
+}
+
+bool client_core_take_back(struct client_core *core, uint64_t id, const struct wire_message *send)
+{
+    const uint64_t tag = send->request.tag;
+    if (send->type != WIRE_MESSAGE_REQUEST || request_tag_serial(tag) == 0 || tag % REQUEST_PLACE_COUNT >= core->request_room)
+        return false; /* it belongs to no request */
+    struct request *request = request_find(core, tag);
+    if (request == NULL)
+        return true;
+    if (request->call == NULL || request->call->id != id)
+        return false;
+    sends_note_unsent(&request->sends, request_tag_serial(tag));
+    if (request_tag_serial(tag) == request->sends.last)
+        request_hold(core, request); /* no server has to hear that it is withdrawn */
+    return true;
+}
+
+static void take_back_sends(struct client_core *core, uint64_t id, struct client_out *out)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < out->count; i++) {
+        struct client_effect *effect = &out->effects[i];
+        if (effect->kind == CLIENT_SEND && client_core_take_back(core, id, &effect->message))
+            wire_message_clear(&effect->message);
+        else
+            out->effects[kept++] = *effect;
+    }
+    out->count = kept;
+}
+
 void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, struct client_out *out)
 {
     core_begin(core, now, out);
-    struct call *call = call_behind(core, id - 1);
-    if (call != NULL && call->id == id)
-        call_time_out(core, call);
+    struct call *call = call_find(core, id);
+    if (call != NULL) {
+        take_back_sends(core, id, out);
+        inquiry_withdraw(core, call);
+        call_fail(core, call, CLIENT_REASON_CANCELLED);
+    }
     core_finish(core);
+}
+
+bool client_core_may_apply(struct client_core *core, uint64_t id)
+{
+    const struct call *call = call_find(core, id);
+    return call != NULL && call->request != NULL && sends_may_apply(&call->request->sends);
 }
 
 static bool is_reply_of(const struct client_core *core, const struct group *group,
@@ -449,6 +530,8 @@ void client_core_close(struct client_core *core, wire_time now, struct client_ou
 {
     core_begin(core, now, out);
     if (!core->closed) {
+        while (queue_oldest(core) != NULL)
+            call_fail(core, queue_oldest(core), CLIENT_REASON_CLOSED);
         /* Newest first, so that no end of a call sets the next one on its key going. */
         while (!TAILQ_EMPTY(&core->calls))
             call_fail(core, TAILQ_LAST(&core->calls, call_queue), CLIENT_REASON_CLOSED);
@@ -482,6 +565,15 @@ bool client_core_is_former(const struct client_core *core, struct client_endpoin
 size_t client_core_unfinished(const struct client_core *core)
 {
     return core->call_count;
+}
+
+uint64_t client_core_oldest(const struct client_core *core, wire_time *since)
+{
+    const struct call *call = TAILQ_FIRST(&core->calls);
+    if (call == NULL)
+        return 0;
+    *since = call->submitted;
+    return call->id;
 }
 
 wire_time client_core_try_timeout(struct client_core *core, uint32_t id)

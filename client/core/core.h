@@ -20,6 +20,7 @@
  *   - The client stays with its first cluster (home.h), and asks a server now and then whether the topology has changed.
  *   - Calls of one client on the same key take effect and end in the order submitted (core_order.c), but for
  *     those that are said to be unordered.
+ *   - A client with many callers lets their calls wait in a queue for each partition (core_queue.c).
  *
  * `now` never goes back. Effects are appended to `out`; the caller carries them out in order. One
  * thread. The same seed and the same events give the same effects. */
@@ -34,6 +35,7 @@
 
 #define CLIENT_CALLS_MAX                                                                           \
     1024                  /* unfinished calls of one client; more: submit says 0, ask again later */
+#define CLIENT_PLACES 512 /* calls with queue_bytes that are under way; one partition gets half */
 #define CLIENT_HOPS_MAX 3 /* hints followed in a row without back-off */
 #define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no word of a send: it is tried again */
 #define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
@@ -68,6 +70,7 @@ struct client_core_config {
     wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
     bool hedges_at_once;         /* for tests: both delays of hedging are zero */
     uint8_t window;              /* for tests: consecutive numbers that a session may have open; 0: WIRE_SESSION_WINDOW */
+    uint16_t places;             /* for tests: fewer than CLIENT_PLACES; 0: so many */
     uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
     uint64_t cluster;            /* of a client: the one that its user expects; 0: the first one that answers */
     bool takes_any_cluster;      /* of a client: it joins whichever cluster answers */
@@ -93,19 +96,25 @@ struct client_call {
     bool is_optional;   /* of CHECK and LOOK: likewise */
     bool unordered;     /* it may pass other calls on its key: the caller keeps what order it needs */
     bool outwaits_others; /* it waits for the client's cluster, and does not fail, while only another one answers */
+    size_t queue_bytes; /* not 0: it waits in a queue until it has a place, unless the queues would pass about so many
+                         * bytes. Ordered calls need it all or none. One over several partitions is unordered then */
+    bool timeout_from_turn; /* with queue_bytes: its timeout begins when it has a place */
+    bool may_wait;      /* likewise: it waits for other transactions, so it takes none of their places */
     void *context;      /* handed back with the end of the call */
 };
 
 /* A call as it is, on the managers or on one partition: for those who speak another language than put and get.
  * Except a tool's, it outwaits other clusters, as a client_call can. */
 struct client_ask {
-    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE, PAUSE or RESUME; on the managers also
+    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE, PAUSE, RESUME or CLOSE; on the managers also
                                * TOPOLOGY, which ends once the core has their present shape */
     struct span body;         /* the command or query; copied */
     wire_time timeout;        /* give up that long after submit; 0: never */
     bool of_partition;        /* it is not for the managers, but for ... */
     uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
-    uint64_t session, number; /* of PAUSE and RESUME: see enum wire_call_kind */
+    uint64_t session, number; /* of PAUSE and RESUME: see enum wire_call_kind. CLOSE takes the partition and session of a
+                               * write that ended UNKNOWN. Once it is OK, that write has taken effect or never will. It
+                               * waits for the session's other writes */
     bool may_wait;            /* for long. Such writes have sessions of their own, so that they never fill the others' window */
     void *context;            /* handed back with the end of the call */
 };
@@ -127,6 +136,7 @@ enum client_outcome {
     X(NONE, "no reason")                                                                           \
     X(TIMEOUT, "timeout")                                                                          \
     X(NO_ROOM, "timeout: no room on the disk")                                                     \
+    X(CANCELLED, "cancelled")                                                                      \
     X(REFUSED, "the service does not know this call")                                              \
     X(OLDER, "a replica is down, or of a version that does not know this call")                    \
     X(NO_WATCH, "a server is of a version that does not know watches")                             \
@@ -156,8 +166,9 @@ struct client_done {
     uint64_t call;               /* what submit returned */
     void *context;               /* as it was given */
     bool is_ask;                 /* of client_core_ask: result is the answer as it is */
-    uint64_t session;            /* of such a call that is OK: that field of the reply ... */
-    wire_replica leader;         /* ... and the leader that it names */
+    uint64_t session;            /* of such a call that is OK: that field of the reply. Of an UNKNOWN write: its own */
+    wire_replica leader;         /* of such a call that is OK: the leader that the reply names */
+    uint32_t partition;          /* of an UNKNOWN write: where it was sent */
     enum wire_kv_op op;          /* of any other call: which it was */
     enum client_outcome outcome; /* of reads never UNKNOWN */
     enum client_reason reason;   /* NONE if OK */
@@ -208,14 +219,20 @@ void client_core_count_managers(struct client_core *core, uint8_t total);
 /* Drops everything, tells nobody; *core becomes NULL. */
 void client_core_destroy(struct client_core **core);
 
-/* Starts a call. Its id, or 0: CLIENT_CALLS_MAX are unfinished already, or the core is closed. */
+/* Starts a call. Its id, or 0: CLIENT_CALLS_MAX are under way already, its queue is full, or the core is closed. */
 uint64_t client_core_submit(struct client_core *core, wire_time now, const struct client_call *call,
                             struct client_out *out);
 /* Starts such a call; as submit. A PLAIN one may be applied more than once. */
 uint64_t client_core_ask(struct client_core *core, wire_time now, const struct client_ask *ask,
                          struct client_out *out);
-/* Lets the call's timeout end now, if it is unfinished. */
+/* Ends the call as its timeout would, if it is unfinished, and takes its sends out of `out`. So no effect in `out` may have
+ * been carried out. */
 void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, struct client_out *out);
+/* Before that, for each send that the transport still holds. Returns true if the transport must drop the send: it is of that
+ * call, or of a request that has ended. */
+bool client_core_take_back(struct client_core *core, uint64_t id, const struct wire_message *send);
+/* Returns true if the call is a write that was sent, so that it may take effect even if it is cancelled. */
+bool client_core_may_apply(struct client_core *core, uint64_t id);
 /* A message came in over the connection to that endpoint. Anything but a fitting REPLY is counted
  * and dropped. The caller keeps the message. */
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
@@ -247,8 +264,10 @@ void client_core_close(struct client_core *core, wire_time now, struct client_ou
 const char *client_core_address(const struct client_core *core, struct client_endpoint endpoint);
 /* Returns true if the endpoint is an address that a manager has left. */
 bool client_core_is_former(const struct client_core *core, struct client_endpoint endpoint);
-/* How many calls are unfinished. */
+/* How many calls are unfinished, without those that wait in a queue. */
 size_t client_core_unfinished(const struct client_core *core);
+/* Returns the id of the oldest of them, and sets *since to when it began; 0: there is none. */
+uint64_t client_core_oldest(const struct client_core *core, wire_time *since);
 /* How long a send to that group now waits for its answer: see try_timeout_max. */
 wire_time client_core_try_timeout(struct client_core *core, uint32_t group);
 /* When that group last said that a call waits for its turn; 0: never. For a server, that restarts the call's timeout. */

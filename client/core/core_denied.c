@@ -43,7 +43,7 @@ void denied_request(struct client_core *core, struct group *group, struct reques
         fail(core, request, why);
         return;
     }
-    struct session *session = &group->sessions[request->may_wait];
+    struct session *session = &group->sessions[request->session_index];
     request_free(core, &session->opening);
     while ((request = TAILQ_FIRST(&session->waiting)) != NULL)
         call_fail(core, request->call, CLIENT_REASON_DENIED);

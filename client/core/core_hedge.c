@@ -65,7 +65,7 @@ static bool may_copy(const struct client_core *core, const struct group *group,
         return false; /* its caller cannot fall back after a refusal that leaves a copy in doubt */
     return request->kind != WIRE_CALL_WRITE || request_is_in_doubt(request) ||
            (session_is_current(group, request) &&
-            core->now - group->sessions[request->may_wait].seen < IDLE_AFTER);
+            core->now - group->sessions[request->session_index].seen < IDLE_AFTER);
 }
 
 void hedge_send(struct client_core *core, struct group *group)

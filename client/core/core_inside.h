@@ -9,6 +9,7 @@
  *     core_hedge.c    in QuePaxa other replicas get copies of a request while the leader is silent
  *     core_seats.c    finding the managers
  *     core_session.c  sessions: numbers, window, opening, losing, closing
+ *     core_queue.c    calls that wait for a place, by partition
  *     core_order.c    calls on one key
  *     core_route.c    which group a call belongs to
  *     core_shape.c    the cluster's shape: asking for it, and living with another one
@@ -32,6 +33,7 @@
 #ifndef MADKV_CLIENT_CORE_INSIDE_H
 #define MADKV_CLIENT_CORE_INSIDE_H
 
+#include <bsd/sys/tree.h>
 #include <sys/queue.h>
 
 #include "client/core/path.h"
@@ -96,7 +98,8 @@ struct request {
     bool awaits_copy;             /* that one is a copy, which has neither an answer nor failed to leave */
     bool spread;                  /* the send was any replica's turn, not the target */
     bool is_for_leader;           /* a replica that answers reads cannot answer this one */
-    bool may_wait;                /* as in struct client_ask; also of the OPEN for such writes */
+    uint8_t session_index;        /* of a write and an OPEN: in group.sessions */
+    bool is_counted;              /* in that session's `writes` */
     uint8_t gap;                  /* of its last send, as in struct wire_command */
     uint64_t session;             /* of a write with a number, else 0 */
     uint64_t life;                /* likewise: which session of its group, by session.life */
@@ -106,12 +109,17 @@ struct request {
 };
 TAILQ_HEAD(request_queue, request);
 
+/* A group's sessions. Calls with a queue use further ones, since a session has only one window of writes. */
+enum { SESSION_PLAIN, SESSION_MAY_WAIT, SESSIONS_MAX = 2 + CLIENT_PLACES / WIRE_SESSION_WINDOW };
+
 struct session {
     struct request_queue waiting; /* writes without a number; by call, oldest first */
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t id;                  /* of the open session, or 0 */
     wire_time seen;               /* when an answer last showed that it exists */
     uint32_t old_writes;          /* open writes that have has_old_session */
+    uint32_t writes;              /* of calls with a queue, which have a number or wait for one */
+    bool is_for_several;          /* they need several partitions, so they may wait for a dead one */
     wire_time advanced;           /* since when `lowest` has been waiting for its end */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
     uint64_t next_number;         /* next to be given, from 1 */
@@ -135,7 +143,8 @@ struct group {
     struct throttle throttle;     /* limits them */
     bool throttles_small;         /* small calls have waited, too, and not only bulk */
     wire_time inquiry_due;        /* none of them has an earlier asks_at */
-    struct session sessions[2];   /* by request.may_wait */
+    struct session sessions[SESSIONS_MAX]; /* see there */
+    uint8_t session_count;        /* the first so many were used, or are one of the two with a name */
     wire_time pipelines_from;     /* it has refused a write with a predecessor, so none is sent before this time */
 };
 
@@ -163,7 +172,7 @@ struct scan {
 };
 
 struct call {
-    TAILQ_ENTRY(call) link;  /* in core->calls, oldest first */
+    TAILQ_ENTRY(call) link;  /* in core->calls, oldest first; in its queue while it is_queued */
     uint64_t id;             /* as submit returned it */
     bool is_ask;             /* a call as it is, in `value`; has no op and no key */
     enum wire_call_kind kind; /* of an ask */
@@ -183,15 +192,19 @@ struct call {
     uint64_t key_hash;       /* of key */
     struct span key;         /* points behind the struct */
     struct span value;       /* likewise */
+    wire_time submitted;     /* when it was */
     wire_time timeout;       /* as submitted */
     wire_time deadline;      /* give up then; WIRE_NEVER */
     struct call *earlier;    /* the unfinished call before it on its key, or NULL */
     struct call *later;      /* likewise, the one after it */
-    bool may_wait;           /* of an ask: as submitted */
-    uint64_t session, number; /* likewise */
+    bool may_wait;           /* as submitted */
+    uint64_t session, number; /* of an ask: likewise */
     bool homeless;           /* waits for a map */
     struct request *request; /* of all but SCAN, once routed; of an ask always */
     struct scan *scan;       /* of SCAN, once routed */
+    struct queue *queue;     /* that counts it; NULL: none */
+    bool is_queued;          /* it has no place yet, so only core_queue.c knows it */
+    RB_ENTRY(call) id_link, deadline_link; /* meanwhile */
 };
 TAILQ_HEAD(call_queue, call);
 
@@ -240,6 +253,7 @@ struct client_core {
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
     bool hedges_at_once;   /* see config */
     uint8_t window;        /* see config */
+    uint16_t places;       /* see config */
     bool closed;           /* close was called */
     struct path_config paths; /* of all groups */
 
@@ -270,7 +284,8 @@ struct client_core {
     bool doubts_map;             /* there is a sign that it is out of date */
     bool moving;                 /* a map is being adopted: calls stay homeless */
 
-    struct call_queue calls; /* all that are unfinished, oldest first */
+    struct queues *queues;   /* NULL before the first call with a queue */
+    struct call_queue calls; /* all that are under way, oldest first */
     uint32_t call_count;     /* how many */
     uint64_t last_call;      /* id of the newest */
     wire_time next_timeout;  /* no call's deadline is earlier */
@@ -298,7 +313,10 @@ static inline bool core_needs_map(const struct client_core *core)
 /* Writes for it wait for their numbers. */
 static inline bool group_has_waiting(const struct group *group)
 {
-    return !TAILQ_EMPTY(&group->sessions[false].waiting) || !TAILQ_EMPTY(&group->sessions[true].waiting);
+    for (uint8_t i = 0; i < group->session_count; i++)
+        if (!TAILQ_EMPTY(&group->sessions[i].waiting))
+            return true;
+    return false;
 }
 
 /* Requests of it are to be sent, or wait for an answer. */
@@ -312,6 +330,8 @@ static inline bool group_has_requests(const struct group *group)
 /* Around each event. Finishing sends what can be sent. */
 void core_begin(struct client_core *core, wire_time now, struct client_out *out);
 void core_finish(struct client_core *core);
+/* Puts a call among those that are under way. */
+void call_admit(struct client_core *core, struct call *call);
 /* Ends a call: the effect, its requests, the next call on its key. result: its reference is taken.
  */
 void call_end(struct client_core *core, struct call *call, enum client_outcome outcome,
@@ -324,6 +344,21 @@ void call_fail_with(struct client_core *core, struct call *call, enum client_rea
 /* The oldest call younger than that one, or NULL. Ending a call may end another one, which waited for it: its keys
  * belong to different partitions. So links are not good for going on from there. */
 struct call *call_behind(struct client_core *core, uint64_t id);
+
+/* --- core_queue.c --- */
+/* Gives a new call a place, or queues it. Returns false if its queue is full. */
+bool queue_submit(struct client_core *core, struct call *call, const struct client_call *from);
+/* Gives the free places to calls that wait. */
+void queue_advance(struct client_core *core);
+/* Takes an ending call from its queue. */
+void queue_remove(struct client_core *core, struct call *call);
+/* Fails the queued calls whose deadlines have passed. Returns the next deadline. */
+wire_time queue_time_out(struct client_core *core);
+/* Both return a call that is_queued, or NULL. */
+struct call *queue_find(struct client_core *core, uint64_t id);
+struct call *queue_oldest(struct client_core *core);
+/* Of a call with a queue. Returns true if it needs several partitions. */
+bool queue_is_for_several(const struct client_core *core, const struct call *call);
 
 /* --- core_order.c --- */
 /* Routes a new call, or queues it behind the calls on its key. */
@@ -511,21 +546,26 @@ void session_release(struct client_core *core, struct request *request);
 /* Whether a write's number is of the session that is open now. */
 static inline bool session_is_current(const struct group *group, const struct request *request)
 {
-    const struct session *session = &group->sessions[request->may_wait];
+    const struct session *session = &group->sessions[request->session_index];
     return request->number != 0 && session->id != 0 && request->life == session->life;
 }
 /* The session of that life is gone: forget it, and take the numbers of its writes that are ready
  * and not in doubt back. */
-void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life);
+void session_gone(struct client_core *core, struct group *group, uint8_t index, uint64_t life);
 /* The call loses its number, and was never applied under it. So neither were the writes behind it. */
 void session_recall_later(struct client_core *core, const struct call *call);
 /* Takes the number back; the request is HELD. */
 void session_unnumber(struct client_core *core, struct request *request);
 void session_close(struct client_core *core, struct group *group);
+/* Gives a new write its session: that of `before` if it is sent behind that request, which may be NULL. */
+void session_choose(struct client_core *core, struct request *request, const struct request *before);
+/* Lets the session that an ask of the kind CLOSE names give no more numbers. Returns true if it still has open writes: the
+ * end of the last one routes the ask again. */
+bool session_delays_close(struct client_core *core, const struct call *ask);
 
 /* --- core_route.c --- */
-/* Gives a call on keys its request, which is HELD. */
-void route_make_request(struct client_core *core, struct call *call, uint32_t group);
+/* Gives a call on keys its request, which is HELD. before: as of session_choose. */
+void route_make_request(struct client_core *core, struct call *call, uint32_t group, const struct request *before);
 /* Returns true if no partition can have all keys of the call. */
 bool route_is_apart(const struct client_core *core, const struct call *call);
 /* The partition that owns a key; there has to be a map. */

@@ -31,9 +31,10 @@ static bool send_ahead(struct client_core *core, struct group *group, struct cal
     if (!is_small_write(core, call) || (call->request == NULL && before->has_old_session))
         return false;
     if (call->request == NULL)
-        route_make_request(core, call, group->id);
+        route_make_request(core, call, group->id, before);
     struct request *request = call->request;
-    if (request->number == 0 && !session_try_number(core, &group->sessions[false], request)) {
+    if (request->number == 0 &&
+        !session_try_number(core, &group->sessions[request->session_index], request)) {
         request_free(core, &call->request);
         return false;
     }

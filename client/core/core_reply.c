@@ -56,7 +56,7 @@ static void ok_open(struct client_core *core, const struct answer *answer)
 {
     uint64_t session = answer->message->reply.session;
     if (session != 0) {
-        session_opened(core, &answer->group->sessions[answer->request->may_wait], session);
+        session_opened(core, &answer->group->sessions[answer->request->session_index], session);
         return;
     }
     core->counters.malformed++;
@@ -88,7 +88,7 @@ static void on_ok(struct client_core *core, const struct answer *answer)
     if (answer->request->kind == WIRE_CALL_READ && core->shape.map.protocol != WIRE_PROTOCOL_CHAIN)
         path_set_spreads(&answer->group->path, answer->message->reply.session != 0);
     if (session_is_current(answer->group, answer->request))
-        answer->group->sessions[answer->request->may_wait].seen = core->now;
+        answer->group->sessions[answer->request->session_index].seen = core->now;
     if (answer->last && answer->request->watch == NULL)
         hedge_note_answer(core, answer->group, answer->request);
     if (answer->reply.kind == PATH_OF_COPY)
@@ -193,7 +193,7 @@ static void on_gone(struct client_core *core, const struct answer *answer)
     if (session_is_current(answer->group, request)) /* else the next one is on its way already */
         path_retreat(&answer->group->path, core->now, request->epoch, answer->reply.from, CLIENT_TROUBLE_SESSION);
     request_hold(core, request);
-    session_gone(core, answer->group, request->may_wait, request->life);
+    session_gone(core, answer->group, request->session_index, request->life);
     if (request_is_in_doubt(request)) {
         call_fail(core, request->call, CLIENT_REASON_SESSION_GONE);
         return;
@@ -263,7 +263,7 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         return;
     }
     if (wrong_group && request->purpose == REQUEST_FOR_OPEN) {
-        refuse_session(core, &answer->group->sessions[request->may_wait]);
+        refuse_session(core, &answer->group->sessions[request->session_index]);
         return;
     }
     if (request->watch != NULL && wrong_group && watch_ask_plainly(core, request))
@@ -314,7 +314,9 @@ static void take_answer(struct client_core *core, const struct answer *answer)
     enum wire_status status = answer->reply.status;
     bool elsewhere = status == WIRE_STATUS_NOT_LEADER || status == WIRE_STATUS_IN_DOUBT;
     bool of_session = status == WIRE_STATUS_GONE || status == WIRE_STATUS_STALE;
-    if (status >= WIRE_STATUS_COUNT || (of_session && request->kind != WIRE_CALL_WRITE)) {
+    if (status == WIRE_STATUS_GONE && request->kind == WIRE_CALL_CLOSE) {
+        on_ok(core, answer); /* the session had ended before */
+    } else if (status >= WIRE_STATUS_COUNT || (of_session && request->kind != WIRE_CALL_WRITE)) {
         core->counters.malformed++; /* the send will time out */
     } else if (status == WIRE_STATUS_OK) {
         on_ok(core, answer);

@@ -16,10 +16,10 @@ static_assert(REQUEST_PLACE_COUNT >
 
 void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count)
 {
-    *group = (struct group){.id = id, .inquiry_due = WIRE_NEVER};
+    *group = (struct group){.id = id, .inquiry_due = WIRE_NEVER, .session_count = SESSION_MAY_WAIT + 1};
     path_init(&group->path, &core->paths, replica_count);
-    TAILQ_INIT(&group->sessions[false].waiting);
-    TAILQ_INIT(&group->sessions[true].waiting);
+    for (int i = 0; i < SESSIONS_MAX; i++)
+        TAILQ_INIT(&group->sessions[i].waiting);
     TAILQ_INIT(&group->ready);
     TAILQ_INIT(&group->flight);
     TAILQ_INIT(&group->turns);
@@ -28,7 +28,7 @@ void group_init(struct client_core *core, struct group *group, uint32_t id, uint
 
 void group_clear(struct client_core *core, struct group *group)
 {
-    for (struct session *at = group->sessions; at <= &group->sessions[true]; at++)
+    for (struct session *at = group->sessions; at < &group->sessions[group->session_count]; at++)
         if (at->opening != NULL)
             request_free(core, &at->opening);
     assert(!group_has_waiting(group) && !group_has_requests(group));
@@ -76,7 +76,7 @@ static struct request_queue *queue_of(struct client_core *core, const struct req
     assert(group != NULL);
     switch (request->state) {
     case REQUEST_WAITING:
-        return &group->sessions[request->may_wait].waiting;
+        return &group->sessions[request->session_index].waiting;
     case REQUEST_READY:
         return &group->ready;
     case REQUEST_FLIGHT:
@@ -103,6 +103,8 @@ void request_free(struct client_core *core, struct request **request_p)
     struct request *request = *request_p;
     *request_p = NULL;
     request_hold(core, request);
+    if (request->is_counted)
+        group_find(core, request->group)->sessions[request->session_index].writes--;
     core->requests[request->place] = NULL;
     core->free_places[core->free_count++] = request->place;
     buf_unref(&request->payload);
@@ -127,7 +129,7 @@ void request_enqueue(struct client_core *core, struct request *request)
     request_hold(core, request);
     if (request->kind == WIRE_CALL_WRITE && request->number == 0) {
         request->state = REQUEST_WAITING;
-        insert_waiting(&group->sessions[request->may_wait], request);
+        insert_waiting(&group->sessions[request->session_index], request);
     } else if (throttle_limit(&group->throttle, core->now) != THROTTLE_NONE && inquiry_spares(group, request)) {
         request->state = REQUEST_READY;
         TAILQ_INSERT_HEAD(&group->ready, request, link);

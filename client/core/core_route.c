@@ -9,6 +9,7 @@
 
 #include "wire/kv/check.h"
 #include "wire/kv/move.h"
+#include "wire/kv/snapshot.h"
 
 void route_make_homeless(struct client_core *core, struct call *call)
 {
@@ -26,20 +27,22 @@ uint32_t route_group_of_key(const struct client_core *core, struct span key)
 static void start_ask(struct client_core *core, struct call *call)
 {
     call->request = request_new(core, REQUEST_FOR_ASK, call->kind, call->group, buf_copy(call->value));
-    call->request->may_wait = call->may_wait;
+    call->request->session_index = call->may_wait ? SESSION_MAY_WAIT : SESSION_PLAIN;
     call->request->session = call->session;
     call->request->number = call->number;
     call->request->call = call;
     request_enqueue(core, call->request);
 }
 
-void route_make_request(struct client_core *core, struct call *call, uint32_t group)
+void route_make_request(struct client_core *core, struct call *call, uint32_t group, const struct request *before)
 {
     struct wire_kv_call body = {.op = call->op, .key = call->key, .value = call->value, .peeks = call->peeks,
                                 .is_optional = call->is_optional};
     enum wire_call_kind kind = wire_kv_is_read(call->op) ? WIRE_CALL_READ : WIRE_CALL_WRITE;
     call->request = request_new(core, REQUEST_FOR_CALL, kind, group, wire_kv_call_to_buf(&body));
     call->request->call = call;
+    if (kind == WIRE_CALL_WRITE && call->queue != NULL)
+        session_choose(core, call->request, before);
 }
 
 bool route_is_apart(const struct client_core *core, const struct call *call)
@@ -49,7 +52,8 @@ bool route_is_apart(const struct client_core *core, const struct call *call)
     if (!wire_kv_is_check(call->op) || core->server_groups == 1)
         return false;
     struct wire_check *check = wire_alloc(sizeof *check); /* the program's stack may be small */
-    bool decodes = wire_check_decode(call->value, check) == WIRE_OK;
+    bool decodes = (call->op == WIRE_KV_READ ? wire_read_decode(call->value, &(struct wire_read){0}, check)
+                                             : wire_check_decode(call->value, check)) == WIRE_OK;
     for (size_t i = 0; decodes && wire_check_key(check, i, &key); i++)
         apart |= route_group_of_key(core, key) != route_group_of_key(core, call->key);
     free(check);
@@ -89,7 +93,8 @@ void route_call(struct client_core *core, struct call *call)
         return;
     }
     if (call->is_ask && call->request == NULL) {
-        start_ask(core, call);
+        if (call->kind != WIRE_CALL_CLOSE || !session_delays_close(core, call))
+            start_ask(core, call);
         return;
     }
     if (call->op == WIRE_KV_SCAN) {
@@ -97,7 +102,7 @@ void route_call(struct client_core *core, struct call *call)
         return;
     }
     if (call->request == NULL)
-        route_make_request(core, call, route_group_of_key(core, call->key));
+        route_make_request(core, call, route_group_of_key(core, call->key), NULL);
     request_enqueue(core, call->request); /* one in doubt stays, since only its own partition can end the doubt */
 }
 
@@ -121,7 +126,7 @@ void route_wrong_group(struct client_core *core, struct request *request, bool h
         call_fail(core, call, CLIENT_REASON_WRONG_GROUP);
         return;
     }
-    if (!has_moved && route_is_apart(core, call)) {
+    if (!has_moved && call->op != WIRE_KV_READ && route_is_apart(core, call)) { /* servers that know READ have transactions */
         call_fail(core, call, CLIENT_REASON_APART);
         return;
     }

@@ -1,5 +1,6 @@
-/* Sessions of the client core: one per group, and one more for writes that may wait for long. Each is opened when its
- * first write comes up. See core_inside.h; the servers' side is the session table of smr (Ongaro's thesis, 6.3).
+/* Sessions of the client core: one per group, and one more for writes that may wait for long. A client with queues
+ * has several, so that more than a window of writes shares a commit. Each is opened when its first write comes up. See
+ * core_inside.h; the servers' side is the session table of smr (Ongaro's thesis, 6.3).
  *
  * Numbers are given in order and their ends come in any order; `ended` has a bit for each number
  * from `lowest` on, and lowest moves over ended ones. The servers keep answers from lowest up and
@@ -60,14 +61,17 @@ static wire_time open_deadline(const struct client_core *core, const struct sess
     if (TAILQ_EMPTY(&self->waiting) || self->opening != NULL || window_open(core, self))
         return WIRE_NEVER;
     bool is_passed = 2 * __builtin_popcountll(self->ended) >= core->window;
-    if (self->id != 0 && TAILQ_FIRST(&self->waiting)->may_wait)
+    if (self->id != 0 && TAILQ_FIRST(&self->waiting)->session_index == SESSION_MAY_WAIT)
         return is_passed && self->old_writes == 0 ? 0 : WIRE_NEVER;
     return self->id == 0 || is_passed ? 0 : self->advanced + STUCK_AFTER;
 }
 
 wire_time session_deadline(const struct client_core *core, const struct group *group)
 {
-    return wire_time_min(open_deadline(core, &group->sessions[false]), open_deadline(core, &group->sessions[true]));
+    wire_time deadline = WIRE_NEVER;
+    for (uint8_t i = 0; i < group->session_count; i++)
+        deadline = wire_time_min(deadline, open_deadline(core, &group->sessions[i]));
+    return deadline;
 }
 
 static void advance(struct client_core *core, struct session *self)
@@ -79,14 +83,37 @@ static void advance(struct client_core *core, struct session *self)
     if (request == NULL || core->now < open_deadline(core, self))
         return;
     self->opening = request_new(core, REQUEST_FOR_OPEN, WIRE_CALL_OPEN, request->group, buf_new(0, &nothing));
-    self->opening->may_wait = request->may_wait;
+    self->opening->session_index = request->session_index;
     request_enqueue(core, self->opening);
 }
 
 void session_advance(struct client_core *core, struct group *group)
 {
-    advance(core, &group->sessions[false]);
-    advance(core, &group->sessions[true]);
+    for (uint8_t i = 0; i < group->session_count; i++)
+        advance(core, &group->sessions[i]);
+}
+
+/* Returns the first session with room. Writes that may wait for a dead partition fill no window that others need. */
+static uint8_t find_room(const struct client_core *core, const struct group *group, bool is_for_several)
+{
+    for (int i = 0; i < SESSIONS_MAX; i++) {
+        const struct session *at = &group->sessions[i];
+        if (i != SESSION_MAY_WAIT && (at->writes == 0 || (at->is_for_several == is_for_several && at->writes < core->window)))
+            return (uint8_t)i;
+    }
+    return SESSION_PLAIN;
+}
+
+void session_choose(struct client_core *core, struct request *request, const struct request *before)
+{
+    struct group *group = group_find(core, request->group);
+    const bool is_for_several = queue_is_for_several(core, request->call);
+    request->session_index = before != NULL ? before->session_index : find_room(core, group, is_for_several);
+    request->is_counted = true;
+    if (group->sessions[request->session_index].writes++ == 0)
+        group->sessions[request->session_index].is_for_several = is_for_several;
+    if (request->session_index >= group->session_count)
+        group->session_count = request->session_index + 1;
 }
 
 /* It is sent once. If it is lost, the group ends the session by its age. */
@@ -100,7 +127,7 @@ static void retire(struct client_core *core, const struct group *group, struct s
 {
     for (struct call *call = TAILQ_FIRST(&core->calls); call != NULL; call = TAILQ_NEXT(call, link)) {
         struct request *request = call->request;
-        if (request != NULL && request->group == group->id && &group->sessions[request->may_wait] == self &&
+        if (request != NULL && request->group == group->id && &group->sessions[request->session_index] == self &&
             session_is_current(group, request)) {
             request->has_old_session = true;
             self->old_writes++;
@@ -111,7 +138,7 @@ static void retire(struct client_core *core, const struct group *group, struct s
     self->id = 0;
 }
 
-/* Returns the lowest number of the other open writes in the request's session; UINT64_MAX: there is none. */
+/* Returns the lowest number of the other open writes in the request's old session; UINT64_MAX: there is none. */
 static uint64_t lowest_of_others(const struct client_core *core, const struct request *request)
 {
     uint64_t lowest = UINT64_MAX;
@@ -124,12 +151,33 @@ static uint64_t lowest_of_others(const struct client_core *core, const struct re
     return lowest;
 }
 
+/* The other writes would get GONE, and those in doubt would stay so. */
+bool session_delays_close(struct client_core *core, const struct call *ask)
+{
+    struct group *group = group_find(core, ask->group);
+    for (uint8_t i = 0; i < group->session_count; i++)
+        if (group->sessions[i].id == ask->session)
+            retire(core, group, &group->sessions[i]);
+    return lowest_of_others(core, &(struct request){.group = ask->group, .session = ask->session}) != UINT64_MAX;
+}
+
+/* The last open write of an old session ends. */
+static void close_old(struct client_core *core, const struct group *group, uint64_t id)
+{
+    if (!core->moving)
+        send_close(core, group, id);
+    for (struct call *call = TAILQ_FIRST(&core->calls); call != NULL; call = TAILQ_NEXT(call, link))
+        if (call->kind == WIRE_CALL_CLOSE && call->group == group->id && call->session == id && call->request == NULL &&
+            !call->homeless)
+            route_call(core, call);
+}
+
 /* Returns a number below which no write of the request's session is open. */
 static uint64_t session_lowest(struct client_core *core, const struct request *request)
 {
     const struct group *group = group_find(core, request->group);
     if (session_is_current(group, request))
-        return group->sessions[request->may_wait].lowest;
+        return group->sessions[request->session_index].lowest;
     uint64_t lowest = request->has_old_session ? lowest_of_others(core, request) : request->lowest;
     return lowest < request->number ? lowest : request->number;
 }
@@ -158,8 +206,9 @@ void session_announce(struct client_core *core, struct request *request)
 void session_note_busy(struct client_core *core, struct request *request)
 {
     struct group *group = group_find(core, request->group);
-    struct session *self = &group->sessions[request->may_wait];
-    if (request->may_wait || request_is_in_doubt(request) || request->number == session_lowest(core, request))
+    struct session *self = &group->sessions[request->session_index];
+    if (request->session_index == SESSION_MAY_WAIT || request_is_in_doubt(request) ||
+        request->number == session_lowest(core, request))
         return;
     if (session_is_current(group, request) && self->ended != 0 && core->now >= self->advanced + CLIENT_ASK_AFTER)
         retire(core, group, self);
@@ -184,13 +233,14 @@ void session_opened(struct client_core *core, struct session *self, uint64_t id)
 void session_release(struct client_core *core, struct request *request)
 {
     struct group *group = group_find(core, request->group);
-    if (group != NULL && session_is_current(group, request))
-        number_end(&group->sessions[request->may_wait], core->now, request->number);
-    else if (request->has_old_session && !core->moving && lowest_of_others(core, request) == UINT64_MAX)
-        send_close(core, group, request->session);
-    if (group != NULL && request->has_old_session)
-        group->sessions[request->may_wait].old_writes--;
+    const bool was_old = request->has_old_session;
     request->has_old_session = false;
+    if (group != NULL && session_is_current(group, request))
+        number_end(&group->sessions[request->session_index], core->now, request->number);
+    else if (was_old && lowest_of_others(core, request) == UINT64_MAX)
+        close_old(core, group, request->session);
+    if (group != NULL && was_old)
+        group->sessions[request->session_index].old_writes--;
 }
 
 void session_recall_later(struct client_core *core, const struct call *call)
@@ -210,14 +260,14 @@ void session_unnumber(struct client_core *core, struct request *request)
     request->session = request->life = request->number = request->lowest = 0;
 }
 
-void session_gone(struct client_core *core, struct group *group, bool may_wait, uint64_t life)
+void session_gone(struct client_core *core, struct group *group, uint8_t index, uint64_t life)
 {
-    if (group->sessions[may_wait].life == life)
-        group->sessions[may_wait].id = 0;
+    if (group->sessions[index].life == life)
+        group->sessions[index].id = 0;
     struct request *request = TAILQ_FIRST(&group->ready);
     while (request != NULL) {
         struct request *next = TAILQ_NEXT(request, link);
-        if (request->kind == WIRE_CALL_WRITE && request->may_wait == may_wait && request->life == life &&
+        if (request->kind == WIRE_CALL_WRITE && request->session_index == index && request->life == life &&
             !request_is_in_doubt(request)) {
             request_hold(core, request);
             session_unnumber(core, request);
@@ -229,7 +279,7 @@ void session_gone(struct client_core *core, struct group *group, bool may_wait, 
 
 void session_close(struct client_core *core, struct group *group)
 {
-    for (struct session *self = group->sessions; self <= &group->sessions[true]; self++) {
+    for (struct session *self = group->sessions; self < &group->sessions[group->session_count]; self++) {
         if (self->id != 0)
             send_close(core, group, self->id);
         self->id = 0;

@@ -240,8 +240,8 @@ static void forget_bygone(struct client_core *core, const struct wire_shape *nex
         struct group *group = core->servers[i];
         if (next->bygone[i] == core->shape.bygone[i])
             continue;
-        session_gone(core, group, false, group->sessions[false].life);
-        session_gone(core, group, true, group->sessions[true].life);
+        for (uint8_t k = 0; k < group->session_count; k++)
+            session_gone(core, group, k, group->sessions[k].life);
         path_reset(&group->path);
     }
 }
@@ -266,7 +266,7 @@ static void evict(struct client_core *core, struct call *call, bool is_other_clu
 
 static bool is_gone(const struct client_core *core, uint32_t partition)
 {
-    return partition >= wire_map_partition_count(&core->shape.map) &&
+    return partition >= wire_map_partition_count(&core->shape.map) && partition < core->server_groups &&
            is_in_trouble(core, core->servers[partition], GONE_AFTER);
 }
 
@@ -288,7 +288,9 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         struct call *next = TAILQ_NEXT(call, link);
-        if (call->earlier == NULL && !call_is_for_managers(call) &&
+        if (call->kind == WIRE_CALL_CLOSE && (is_other_cluster || is_gone(core, call->group)))
+            call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE, NULL); /* the session has gone with its partition */
+        else if (call->earlier == NULL && !call_is_for_managers(call) &&
             (is_other_cluster || must_leave(core, call, slots_moved)))
             evict(core, call, is_other_cluster);
         call = next;
@@ -309,7 +311,7 @@ static void drop_idle_opens(struct client_core *core)
 {
     for (uint32_t i = wire_map_partition_count(&core->shape.map); i < core->server_groups; i++) {
         struct group *group = core->servers[i];
-        for (struct session *at = group->sessions; at <= &group->sessions[true]; at++)
+        for (struct session *at = group->sessions; at < &group->sessions[group->session_count]; at++)
             if (at->opening != NULL && TAILQ_EMPTY(&at->waiting))
                 request_free(core, &at->opening);
     }

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 
 #include "client/net/alarm.h"
+#include "client/net/dones.h"
 #include "client/net/key.h"
 #include "client/net/link.h"
 #include "wire/cli/say.h"
@@ -54,9 +55,7 @@ struct client_net {
     struct pollfd *polls;            /* a place for each peer, the eventfd and the watched descriptor */
     int eventfd;                     /* see client_net_wake_by; -1: there is none */
     bool is_woken;                   /* it is readable */
-    struct client_done *dones;       /* ended calls that nobody took yet, oldest first; owned */
-    size_t done_count;               /* how many */
-    size_t done_room;                /* room at dones */
+    struct client_dones dones;       /* ended calls that nobody took yet */
     int set;                         /* the epoll set of all sockets; -1: there is none yet */
     void *owner;                     /* of a caller's set: see client_source */
     struct client_alarm *alarm;      /* else the own set, with a clock; NULL until it is needed */
@@ -137,13 +136,11 @@ void client_net_drop(struct client_net **self_p)
         free(self->peers[i]);
     }
     client_alarm_destroy(&self->alarm);
-    for (size_t i = 0; i < self->done_count; i++)
-        buf_unref(&self->dones[i].result);
+    client_dones_free(&self->dones);
     client_out_free(&self->out);
     client_core_destroy(&self->core);
     free(self->peers);
     free(self->polls);
-    free(self->dones);
     free(self);
 }
 
@@ -350,15 +347,6 @@ static bool peer_receive(struct client_net *self, struct peer *peer, wire_time n
 
 /* --- effects ---------------------------------------------------------------------------------- */
 
-static void keep_done(struct client_net *self, const struct client_done *done)
-{
-    if (self->done_count == self->done_room) {
-        self->done_room = self->done_room == 0 ? 4 : self->done_room * 2;
-        self->dones = wire_realloc(self->dones, self->done_room * sizeof *self->dones);
-    }
-    self->dones[self->done_count++] = *done;
-}
-
 /* Refused sends make the core append to the list while it is carried out. */
 static void carry_out(struct client_net *self, wire_time now)
 {
@@ -367,7 +355,7 @@ static void carry_out(struct client_net *self, wire_time now)
         if (effect.kind == CLIENT_SEND) {
             peer_send(self, effect.to, &effect.message, now);
         } else {
-            keep_done(self, &effect.done);
+            client_dones_add(&self->dones, &effect.done);
             self->out.effects[i].done.result = NULL;
         }
     }
@@ -392,10 +380,41 @@ uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
     return client_core_ask(self->core, sync_cache(self, client_clock()), ask, &self->out);
 }
 
+static void peer_take_back(struct client_net *self, struct peer *peer, uint64_t call)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < peer->held_count; i++) {
+        if (client_core_take_back(self->core, call, &peer->held[i]))
+            wire_message_clear(&peer->held[i]);
+        else
+            peer->held[kept++] = peer->held[i];
+    }
+    peer->held_count = kept;
+}
+
+/* The sends stay, because their calls may be cancelled next. Each cancellation looks at all effects that stay. */
+static void keep_only_sends(struct client_net *self)
+{
+    struct client_out *out = &self->out;
+    size_t kept = 0;
+    for (size_t i = 0; i < out->count; i++) {
+        if (out->effects[i].kind == CLIENT_DONE) {
+            client_dones_add(&self->dones, &out->effects[i].done);
+            out->effects[i].done.result = NULL;
+        }
+    }
+    for (size_t i = 0; i < out->count; i++)
+        if (out->effects[i].kind == CLIENT_SEND)
+            out->effects[kept++] = out->effects[i];
+    out->count = kept;
+}
+
 void client_net_cancel(struct client_net *self, uint64_t call)
 {
-    carry_out(self, client_clock()); /* a send that no link takes leaves no doubt */
+    for (size_t i = 0; i < self->peer_count; i++)
+        peer_take_back(self, self->peers[i], call);
     client_core_cancel(self->core, client_clock(), call, &self->out);
+    keep_only_sends(self);
 }
 
 uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching)
@@ -553,8 +572,8 @@ static void say_change(struct client_net *self, wire_time now)
     struct client_health health = client_core_health(self->core);
     if (health.trouble == CLIENT_TROUBLE_NONE) {
         /* With nothing under way nothing is known. */
-        bool is_known = self->done_count > 0 ? self->dones[self->done_count - 1].outcome == CLIENT_OK
-                                             : client_core_watching(self->core) > 0;
+        bool is_known = self->dones.count > 0 ? client_dones_last(&self->dones)->outcome == CLIENT_OK
+                                              : client_core_watching(self->core) > 0;
         if (self->said != CLIENT_TROUBLE_NONE && is_known)
             say_well(self, now);
     } else if (self->said == CLIENT_TROUBLE_NONE
@@ -708,12 +727,7 @@ bool client_net_wake_by(struct client_net *self, int eventfd)
 
 bool client_net_take(struct client_net *self, struct client_done *done)
 {
-    if (self->done_count == 0)
-        return false;
-    *done = self->dones[0];
-    self->done_count--;
-    memmove(self->dones, self->dones + 1, self->done_count * sizeof *self->dones);
-    return true;
+    return client_dones_take(&self->dones, done);
 }
 
 enum client_net_event client_net_wait(struct client_net *self, wire_time until,
@@ -746,6 +760,6 @@ void client_net_arm(struct client_net *self, wire_time own)
 {
     if (!self->is_looped)
         return;
-    bool due = self->more || self->out.count > 0 || self->done_count > 0;
+    bool due = self->more || self->out.count > 0 || self->dones.count > 0;
     client_alarm_set(self->alarm, due ? 0 : wire_time_min(own, client_net_deadline(self)));
 }

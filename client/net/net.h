@@ -41,7 +41,7 @@ void client_net_drop(struct client_net **self);
 /* See client_core_submit and client_core_ask; nothing leaves before client_net_wait. now: of client_clock. */
 uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call);
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask);
-/* See client_core_cancel. */
+/* See client_core_cancel. The call's sends that have not left are dropped. */
 void client_net_cancel(struct client_net *self, uint64_t call);
 
 /* Likewise for watches (core_watch.h). A DONE of one that was ended may still come. */

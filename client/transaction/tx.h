@@ -46,7 +46,6 @@ struct tx_step {
     wire_time pause;                /* without a call: wait so long */
     bool has_call;                  /* make this call */
     struct client_call call;        /* if it has a timeout, it is only advice, and may fail */
-    bool may_wait;                  /* the call waits for other transactions */
     const struct wire_check *check; /* in the call; NULL: it has only its key */
 };
 

@@ -137,8 +137,8 @@ static enum tx_status send_turn(struct tx *self, struct span key, uint64_t hold_
                                            .key = key,
                                            .value = wire_writer_span(&self->body),
                                            .timeout = hold_ms > 0 ? JOIN_TIMEOUT : LEAVE_TIMEOUT,
-                                           .unordered = true},
-                                  .may_wait = hold_ms > 0};
+                                           .unordered = true,
+                                           .may_wait = hold_ms > 0}};
     self->hear = hear;
     return TX_PENDING;
 }

@@ -800,7 +800,7 @@ MUTANTS = [
     ("chain: lease of an answer that is 64 questions late", "smr/chain/forwarder_epoch.c",
      " ||\n        number + FORWARDER_PULSES <= self->pulse_number) {", ") {", "unit-smr"),
     ("session given up when the one before is gone once more", "client/core/core_session.c",
-     "group->sessions[may_wait].life == life", "true", "unit-client-core"),
+     "group->sessions[index].life == life", "true", "unit-client-core"),
     ("number of the session before ended in this one", "client/core/core_session.c",
      "group != NULL && session_is_current(group, request)", "group != NULL", "unit-client-core"),
     # Of a disk that is gone.

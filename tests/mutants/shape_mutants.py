@@ -24,7 +24,7 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
     ("held write waits a second for a silent server", "client/core/core_refresh.c",
      "return self->asked + HOLD_PATIENCE;", "return self->asked + CLIENT_REFRESH_BUSY;", CLIENT),
     ("session outlives its partition", "client/core/core_shape.c",
-     "        session_gone(core, group, false, group->sessions[false].life);\n", "", CLIENT),
+     "session_gone(core, group, k, group->sessions[k].life);", "continue;", CLIENT),
     ("leader beyond the known replicas is no news", "client/core/core_reply.c",
      "shape_doubt(core); /* the group has grown */", ";", CLIENT),
     ("scan begins again after a move", "client/core/core_scan.c",

@@ -1,6 +1,6 @@
 sim_exe = executable('madkv-sim', files(
   'main.c', 'sim.c', 'sim_access.c', 'sim_backup.c', 'sim_chain.c', 'sim_chain_disks.c', 'sim_check.c',
-  'sim_check_leaders.c', 'sim_client.c', 'sim_cluster.c', 'sim_copies.c',
+  'sim_cancel.c', 'sim_check_leaders.c', 'sim_client.c', 'sim_cluster.c', 'sim_copies.c',
   'sim_damage.c', 'sim_directory.c', 'sim_electorates.c', 'sim_events.c', 'sim_far.c', 'sim_faults.c', 'sim_features.c', 'sim_fill.c',
   'sim_function.c', 'sim_guarded.c', 'sim_health.c', 'sim_inbox.c', 'sim_join.c', 'sim_leases.c', 'sim_lines.c', 'sim_machines.c',
   'sim_managers.c', 'sim_mirror.c', 'sim_neighbour.c', 'sim_network.c', 'sim_node.c', 'sim_crash.c', 'sim_operator.c', 'sim_peek.c', 'sim_prefer.c', 'sim_quepaxa.c',

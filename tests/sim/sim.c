@@ -93,6 +93,7 @@ static void happen(struct sim *sim, struct sim_event *event)
     case SIM_CLIENT_WAKE:
     case SIM_CLIENT_LOST:
     case SIM_CLIENT_CALL:
+    case SIM_CLIENT_CANCEL:
     case SIM_CLIENT_STEP:
     case SIM_CLIENT_MIRROR:
         sim_client_event(sim, event);

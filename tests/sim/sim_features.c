@@ -66,6 +66,8 @@ static const struct feature features[] = {
     FIELD("large_values", workload.large, 10, EXACTLY(8), "values have up to half a MiB"),
     FIELD("binary_values", workload.bare, 500, EXACTLY(300), "some keys and values are no text"),
     FIELD("pipelines", workload.pipelined, 1000, EXACTLY(300), "clients have several calls open"),
+    FIELD("cancels", workload.cancels, 200, FROM_TO(10, 200), "clients cancel calls"),
+    FIELD("queues", workload.places, 200, FROM_TO(1, 24), "calls wait in queues for few places"),
 
     /* limits, scaled down so that a life of seconds reaches them */
     FIELD("small_limits", weather.has_small_limits, 900, ON,

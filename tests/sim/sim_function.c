@@ -202,6 +202,7 @@ int sim_function_work(struct sim *sim, struct sim_client *client, struct client_
     struct tx_step step = *tx_step(self->tx);
     step.call.context = self;
     step.call.timeout = step.call.timeout != 0 ? step.call.timeout : client->timeout;
+    step.call.queue_bytes = sim->workload.places == 0 ? 0 : SIZE_MAX;
     client->calls[place].since = sim->now;
     self->has_paused = !step.has_call;
     if (self->has_paused)

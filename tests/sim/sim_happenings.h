@@ -150,6 +150,8 @@ struct sim_happenings {
     X(calls_amid_faults)                                                                           \
     X(calls_unknown)                                                                               \
     X(calls_failed)                                                                                \
+    X(calls_cancelled)                                                                             \
+    X(writes_settled)                                                                              \
     X(calls_abandoned)                                                                             \
     X(client_retries)                                                                              \
     X(client_redirects)                                                                            \

@@ -125,7 +125,7 @@ TEST(test_core_does_not_report_a_hedged_write_as_undone)
     world_reply(world, &first, WIRE_STATUS_NOT_LEADER);
     client_core_cancel(world->core, world->now, put, &world->out);
     world_carry_out(world);
-    world_expect_done(world, put, CLIENT_UNKNOWN, CLIENT_REASON_TIMEOUT);
+    world_expect_done(world, put, CLIENT_UNKNOWN, CLIENT_REASON_CANCELLED);
     sent_free(&copy);
 }
 
@@ -175,7 +175,7 @@ TEST(test_core_puts_no_write_in_doubt_that_no_replica_has_got)
     world_unsent(world, &marked);
     client_core_cancel(world->core, world->now, put, &world->out);
     world_carry_out(world);
-    world_expect_done(world, put, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
+    world_expect_done(world, put, CLIENT_FAILED, CLIENT_REASON_CANCELLED);
     sent_free(&marked);
 }
 

@@ -187,7 +187,7 @@ TEST(test_write_on_its_way_is_not_left_in_doubt)
     ck_assert(client_core_awaits_write(world->core, sent.to));
     client_core_cancel(world->core, world->now, call, &world->out);
     world_carry_out(world);
-    world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_TIMEOUT);
+    world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_CANCELLED);
     ck_assert(!client_core_awaits_write(world->core, sent.to));
 }
 

@@ -71,7 +71,7 @@ TEST_LOOP(test_no_answer_to_an_inquiry_ends_a_doubt, 0, 2)
         world_reply(world, &world->inquiry, WIRE_STATUS_MALFORMED);
     client_core_cancel(world->core, world->now, 1, &world->out);
     world_carry_out(world);
-    world_expect_done(world, 1, CLIENT_UNKNOWN, CLIENT_REASON_TIMEOUT);
+    world_expect_done(world, 1, CLIENT_UNKNOWN, CLIENT_REASON_CANCELLED);
     ck_assert_uint_eq(last_asked().left_ms, 0);
 }
 

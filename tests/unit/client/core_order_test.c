@@ -49,7 +49,7 @@ static void cancel(int call, enum client_outcome outcome)
 {
     client_core_cancel(world->core, world->now, calls[call], &world->out);
     world_carry_out(world);
-    world_expect_done(world, calls[call], outcome, CLIENT_REASON_TIMEOUT);
+    world_expect_done(world, calls[call], outcome, CLIENT_REASON_CANCELLED);
 }
 
 TEST_CASE("client", "core_order", .setup = setup, .teardown = teardown);

@@ -1,5 +1,5 @@
 unit_client_pure = only_threads ? [] : files(
-  'core_calls_test.c', 'core_detour_test.c', 'core_order_test.c', 'core_path_test.c',
+  'core_calls_test.c', 'core_detour_test.c', 'core_order_test.c', 'core_path_test.c', 'core_queue_test.c',
   'core_hedge_test.c', 'core_home_test.c', 'core_inquiry_test.c',
   'core_leader_test.c', 'core_random_test.c', 'core_retry_test.c', 'core_route_test.c',
   'core_scan_test.c', 'core_seats_test.c', 'core_shape_test.c', 'core_turns_test.c', 'core_watch_test.c', 'line_test.c',
