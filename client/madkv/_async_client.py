@@ -29,8 +29,8 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
     """The calls of Client for asyncio, which that class describes. The tasks of one event loop share it.
 
     The loop watches the library's descriptors: no call needs a thread. Up to 256 calls for a partition are in flight;
-    more wait for their turn, and the client's timeout begins then. A write that is cancelled may still take effect; the
-    client stays usable.
+    more wait for their turn, and the client's timeout begins then. A call that is cancelled is never sent again. A
+    write that was sent before may still take effect.
     """
 
     def __init__(self, manager_addrs: str | Sequence[str] | None = None, *,

@@ -94,10 +94,10 @@ class Blocking(Transport):
 
     async def run(self, requests: Sequence[Request], end: float | None) -> list[Result]:
         for request in requests:
-            self._let_pass(request.keys[0] if request.keys else b"", math.inf if end is None else end)
+            self._let_pass(request.first_key, math.inf if end is None else end)
         if (session := self._take_private()) is None:
             return await self.dispatch(requests, end)
-        is_usable = False  # a call that was interrupted is dropped, and its session with it
+        is_usable = False  # a call that was interrupted is cancelled, and its session is closed
         if end is not None and now() >= end:
             self._give_back(session, True)
             raise Error("timeout: the time was over before the call began: nothing was read or changed",
@@ -144,6 +144,9 @@ class Blocking(Transport):
                 self.own.idle.append(session)
                 return
             self.own.private.discard(session)
+        with contextlib.suppress(Error, MemoryError):  # then the session sends nothing anyway
+            for call in session.keys:
+                session.cancel(call)
         session.close()
 
     def _let_pass(self, key: bytes, end: float) -> None:

@@ -255,6 +255,14 @@ class Client:  # pylint: disable=too-many-public-methods
         with self._own.lock:
             return request.start(self._loop())
 
+    def cancel(self, call: int) -> None:
+        """Ends a call that `start` began, so that it is never sent again. `wait` still hands out its result."""
+        if not isinstance(call, int):
+            raise wrong_type(call, "the number of a call")
+        with self._own.lock:
+            if call in (looped := self._loop()).keys:
+                looped.cancel(call)
+
     def wait(self, timeout: float | None = None) -> Result | None:
         """The result of a call that has ended. None: none has in `timeout` seconds, or none is in flight."""
         end = end_after(timeout)

@@ -1,4 +1,4 @@
-"""Calls on shared sessions. Each partition has a queue of its own, so that a dead one delays no call for another."""
+"""Calls on one shared session. The library queues them by partition, so that a dead one delays no call for another."""
 
 import collections
 import dataclasses
@@ -10,11 +10,8 @@ from ._service import Service
 from ._session import Request, Session
 from ._shared import Driver, Shared, Waiters
 
-# A queue may have as many calls in flight as are still free of these (Choudhury and Hahne, "Dynamic queue length
-# thresholds for shared-memory packet switches", 1998). So one gets half, and a stuck one leaves the others their share.
-_PLACES = 8 * CALLS_MAX
-_UNKNOWN, _SEVERAL = -1, -2  # queues beside those of the partitions: there is no map yet; a call needs more than one
-_TURNS = -3  # a call waits for other transactions, whose calls must not wait behind it
+_QUEUE_BYTES = 64 * 1024 * 1024  # that the library may copy
+_RESULTS_MAX = 4 * CALLS_MAX  # at a time: the event loop has other work, too
 
 
 @dataclasses.dataclass(eq=False)
@@ -25,21 +22,11 @@ class Call:
     end: float | None  # as of Session.limit
     waiters: Waiters
     result: Result | None = None
-    queue: int = _UNKNOWN
-    is_sent: bool = False
+    number: int = 0  # the library's; 0: the call is not there yet
 
     def fail(self, error: Error) -> None:
         self.result = Result(0, Action.CHECK, False, None, [], None, error)
         self.waiters.wake()
-
-
-@dataclasses.dataclass(eq=False)
-class _Lane:
-    """A session, and its calls in flight."""
-
-    session: Session
-    is_for_several: bool  # calls that wait for a dead partition must not fill a session that live ones need
-    calls: dict[int, Call] = dataclasses.field(default_factory=dict)
 
 
 class Dispatcher(Shared):
@@ -47,95 +34,77 @@ class Dispatcher(Shared):
 
     def __init__(self, service: Service, driver: type[Driver]) -> None:
         super().__init__(service, driver)
-        self._lanes: list[_Lane] = []
-        self._router: Session | None = None  # the last one that had a map
-        self._queues: dict[int, collections.deque[Call]] = {}  # none is empty
-        self._in_flight: collections.Counter[int] = collections.Counter()  # by queue; a call that was dropped is not
-        self._free = _PLACES
+        self._session: Session | None = None
+        self._calls: dict[int, Call] = {}  # by number
+        self._crowds: dict[bytes, int] = {}  # how many of them have each first key
+        self._refused: dict[frozenset[int], collections.deque[Call]] = {}  # by a full queue; by their partitions
 
     def submit(self, calls: list[Call]) -> None:
         for call in calls:
-            call.queue = self._queue_of(call.request)
-            if call.queue not in self._queues and self._has_room(call.queue):
-                self._send(call)
-            else:
-                self._queues.setdefault(call.queue, collections.deque()).append(call)
+            if self._refused and (others := self._refused.get(self._partitions(call))):
+                others.append(call)
+            elif not self._start(call):
+                self._refused.setdefault(self._partitions(call), collections.deque()).append(call)
 
     def expire(self, calls: list[Call]) -> None:
-        """Their time is over. The library ends those that were sent."""
+        """Their time is over. The library ends those that it has."""
         for call in calls:
-            if call.result is None and not call.is_sent:
+            if call.result is None and not call.number:
                 call.fail(Error("timeout: the call was late, or waited for its turn: nothing was read or changed",
                                 Outcome.FAILED, timed_out=True))
 
-    def drop(self, calls: list[Call]) -> None:
-        """Their caller has left. The library cannot drop single calls, so those that were sent stay in their lanes."""
+    def cancel(self, calls: list[Call]) -> None:
+        """Their caller has left."""
         for call in calls:
-            if call.result is None:
+            if call.result is None and not self.is_closed and not self.is_inherited:
                 call.fail(call.request.given_up("cancelled"))
-                self._count(call, -call.is_sent)
-        self._send_all()
+                if self._session is not None and call.number:
+                    self._session.cancel(call.number)
 
     def take_results(self, session: Session) -> None:
-        lane = next(lane for lane in self._lanes if lane.session is session)
-        while (result := session.take(0)) is not None:
-            if (call := lane.calls.pop(result.call)).result is None:
-                call.result = result
-                call.waiters.wake()
-                self._count(call, -1)
-        if session.partition(b"any") != _UNKNOWN:
-            self._router = session
-            self.submit(list(self._queues.pop(_UNKNOWN, ())))
-        self._send_all()
-
-    def _queue_of(self, request: Request) -> int:
-        if request.may_wait:
-            return _TURNS
-        if self._router is None:
-            return _UNKNOWN if len(request.keys) == 1 else _SEVERAL
-        partitions = set(map(self._router.partition, request.keys))
-        return partitions.pop() if len(partitions) == 1 else _SEVERAL
-
-    def _count(self, call: Call, change: int) -> None:
-        self._in_flight[call.queue] += change
-        self._free -= change
-
-    def _has_room(self, queue: int) -> bool:
-        return self._in_flight[queue] < max(self._free, 1)
-
-    def _send_all(self) -> None:
-        for queue, calls in list(self._queues.items()):
-            while calls and self._has_room(queue):
-                self._send(calls.popleft())
+        for _ in range(_RESULTS_MAX):
+            if (result := session.take(0)) is None:
+                break
+            call = self._calls.pop(result.call)
+            if crowd := self._crowds.pop(key := call.request.first_key) - 1:
+                self._crowds[key] = crowd
+            call.result = result
+            call.waiters.wake()
+        for partitions, calls in list(self._refused.items()):
+            while calls and self._start(calls[0]):
+                calls.popleft()
             if not calls:
-                del self._queues[queue]
+                del self._refused[partitions]
 
-    def _send(self, call: Call) -> None:
+    def _partitions(self, call: Call) -> frozenset[int]:
+        assert self._session is not None
+        return frozenset(map(self._session.partition, call.request.keys))
+
+    def _start(self, call: Call) -> bool:
+        """Returns False if its queue is full."""
         if call.end is not None and call.end <= now():
             self.expire([call])
         if call.result is not None:
-            return
+            return True
+        crowd = self._crowds.get(call.request.first_key, 0)
         try:
-            lane = self._lane_with_room(call.queue == _SEVERAL)
-            lane.session.limit(call.end)
-            lane.session.set_ordered(call.queue != _SEVERAL or self._router is None)
-            call.is_sent = True
-            lane.calls[call.request.start(lane.session)] = call
-            self._count(call, 1)
+            session = self._session or self._open()
+            session.limit(call.end)
+            session.set_ordered(crowd < CALLS_MAX)  # a larger crowd would read its key one by one
+            call.number = call.request.start(session)
+            self._calls[call.number] = call
+            self._crowds[call.request.first_key] = crowd + 1
         except Error as error:
+            if error.outcome == Outcome.FULL:
+                return False
             call.fail(error)
         except OSError as error:
             call.fail(Error(f"{error}: nothing was read or changed", Outcome.FAILED))
+        return True
 
-    def _lane_with_room(self, is_for_several: bool) -> _Lane:
-        for lane in self._lanes:
-            if lane.is_for_several == is_for_several and len(lane.calls) < CALLS_MAX:
-                return lane
-        for lane in self._lanes.copy():
-            if len(lane.calls) == CALLS_MAX and all(call.result for call in lane.calls.values()):
-                self._lanes.remove(lane)
-                self._router = None if self._router is lane.session else self._router
-                self.remove(lane.session)
-        self.add(session := self.service.new_session())
-        self._lanes.append(_Lane(session, is_for_several))
-        return self._lanes[-1]
+    def _open(self) -> Session:
+        session = self.service.new_session()
+        session.use_queues(_QUEUE_BYTES)
+        self.add(session)
+        self._session = session
+        return session

@@ -83,12 +83,23 @@ class Session:  # pylint: disable=too-many-instance-attributes
             self.close()
 
     def limit(self, end: float | None) -> None:
-        """The calls that begin next give up at `end`, by `now`; None: after the client's timeout."""
+        """The calls that begin next give up at `end`, by `now`; None: the client's timeout after their turn."""
+        if self._has_other_timeout != (end is not None):
+            LIBRARY.madkv_set_timeout_from_turn(self.handle, end is None)
         if end is not None:
             LIBRARY.madkv_set_timeout(self.handle, 0 if end == math.inf else max(1, math.ceil((end - now()) * 1000)))
         elif self._has_other_timeout:
             LIBRARY.madkv_set_timeout(self.handle, self._timeout_ms)
         self._has_other_timeout = end is not None
+
+    def use_queues(self, size: int) -> None:
+        """From now on it takes any number of calls, of so many bytes together."""
+        self.require(LIBRARY.madkv_set_queue(self.handle, size))
+        LIBRARY.madkv_set_timeout_from_turn(self.handle, not self._has_other_timeout)
+
+    def cancel(self, call: int) -> None:
+        """Ends the call at once. `take` still returns its result."""
+        self.require(LIBRARY.madkv_cancel(self.handle, call))
 
     def set_ordered(self, is_ordered: bool) -> None:
         """With False, the calls that begin next may pass others that have the same first key."""
@@ -192,7 +203,10 @@ class Request:
     start: Callable[[Session], int]
     keys: list[bytes]  # the first one is that of Session.keys; a scan has none
     is_read: bool      # it changes nothing
-    may_wait: bool = False  # for its turn among other transactions
+
+    @property
+    def first_key(self) -> bytes:
+        return self.keys[0] if self.keys else b""
 
     @staticmethod
     def of_action(action: Action, key: bytes | str, value: bytes | str = b"") -> "Request":
@@ -223,7 +237,7 @@ class Request:
         def start(session: Session) -> int:
             session.steps.add(call := session.begin(LIBRARY.madkv_start_request, keys[0], request, len(request)))
             return call
-        return Request(start, keys, not state.writes, state.may_wait)
+        return Request(start, keys, not state.writes)
 
     @staticmethod
     def of_range(wanted: Range, one_page: bool = True) -> "Request":

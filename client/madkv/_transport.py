@@ -5,6 +5,7 @@ suspends them. Client's transport blocks and never suspends, so `finish` runs su
 """
 
 import abc
+import asyncio
 import functools
 import math
 import os
@@ -111,7 +112,7 @@ class Transport(abc.ABC):
             shared.users.wakers.discard(wake)
 
     async def dispatch(self, requests: Sequence[Request], end: float | None) -> list[Result]:
-        """As `run`, on shared sessions."""
+        """As `run`, on the shared session."""
         dispatcher, waiters = self.shared(Dispatcher), Waiters()
         calls = [Call(request, end, waiters) for request in requests]
         self.start(dispatcher)
@@ -121,8 +122,9 @@ class Transport(abc.ABC):
             if not await self._sleep_until(dispatcher, waiters, has_results, math.inf if end is None else end):
                 dispatcher.soon(functools.partial(dispatcher.expire, calls))
                 await self.wait(dispatcher, waiters, has_results)
-        except BaseException:
-            dispatcher.soon(functools.partial(dispatcher.drop, calls))
+        except BaseException as error:  # a finalizer may raise others, in any thread
+            hand_in = dispatcher.driver.carry_out if isinstance(error, asyncio.CancelledError) else dispatcher.soon
+            hand_in(functools.partial(dispatcher.cancel, calls))
             raise
         results = [call.result for call in calls if call.result]
         if len(results) < len(calls):

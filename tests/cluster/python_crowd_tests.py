@@ -43,6 +43,50 @@ def test_watches_waiters_and_threads_share_few_descriptors(place):
             """, cluster.manager_addrs)
 
 
+def test_calls_that_were_given_up_do_not_begin_after_an_outage(_place):
+    """Of tasks, of a thread that is interrupted, and by `cancel`. Some of them find no room in the library."""
+    holds_alone("""
+        async def main(kv):
+            stop_server()
+            calls = [kv.incr("n") for _ in range(3000)] + [kv.put(f"k{number}", big) for number in range(50)]
+            tasks = [asyncio.create_task(call) for call in calls]
+            with raises(madkv.Error, "timeout"):
+                await kv.put("late", "v", timeout=0.1)
+            assert all([task.cancel() for task in tasks])
+            await asyncio.wait(tasks)
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            signal.setitimer(signal.ITIMER_REAL, 0.1)
+            with raises(KeyboardInterrupt):
+                blocking.incr("n")
+            blocking.cancel(number := blocking.start(madkv.Action.PUT, "started", "v"))
+            assert (result := blocking.wait()).call == number and result.error.outcome == madkv.Outcome.FAILED
+            resume_server()
+            blocking.put("last", "v")
+            await asyncio.gather(*(kv.put("last", big) for _ in range(40)), kv.put("last", "small"))
+            assert [pair async for pair in kv.pairs()] == [(b"last", b"small")]
+        big, blocking = bytes(2 ** 20), madkv.Client(server_addrs=sys.argv[1], notice=None)
+        asyncio.run(main(madkv.AsyncClient(server_addrs=sys.argv[1], notice=None)))
+        """)
+
+
+def test_tasks_wait_for_their_turn_without_a_timeout_and_leave_the_loop_time(_place):
+    """The client's timeout begins with a call's turn, so most of these outlast an outage."""
+    holds_alone("""
+        async def main(kv):
+            stop_server()
+            tasks = [asyncio.create_task(kv.get(f"k{number}")) for number in range(5000)]
+            await asyncio.wait(tasks[:1])
+            resume_server()
+            ended = [0]
+            while ended[-1] < len(tasks):
+                await asyncio.wait([task for task in tasks if not task.done()], return_when=asyncio.FIRST_COMPLETED)
+                ended.append(sum(task.done() for task in tasks))
+            assert tasks[0].exception().timed_out and sum(not task.exception() for task in tasks) > 2500
+            assert max(later - earlier for earlier, later in zip(ended, ended[1:])) < 2000, ended
+        asyncio.run(main(madkv.AsyncClient(server_addrs=sys.argv[1], timeout=0.5, notice=None)))
+        """)
+
+
 def test_dead_partition_delays_no_task_that_needs_another(place):
     """Neither a read behind many calls, nor the renewal of a lock that a stuck transaction names."""
     with place.cluster(1, 2, 1) as cluster:
