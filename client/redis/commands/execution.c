@@ -195,8 +195,25 @@ static bool run_all(struct execution *self, struct wire_writer *out)
 
 static bool changes(const struct execution *self)
 {
-    return (self->round == EXECUTION_WRITE || self->round == EXECUTION_DIRECT) &&
+    return (self->round == EXECUTION_WRITE || self->round == EXECUTION_DIRECT ||
+            self->round == EXECUTION_BEGIN) &&
            execution_has_flag(self, COMMAND_WRITES);
+}
+
+bool execution_begins_to_write(const struct execution *self)
+{
+    return self->begun == 0 && self->part_count > 0 && changes(self);
+}
+
+void execution_give_up(struct execution *self, enum client_reason reason, const char *why)
+{
+    if (self->outcome != CLIENT_OK ||
+        (self->round != EXECUTION_BEGIN && self->begun == self->part_count))
+        return;
+    self->outcome = CLIENT_FAILED;
+    self->reason = reason;
+    buf_unref(&self->denial);
+    self->denial = why == NULL ? NULL : buf_copy(span_of(why, strlen(why) + 1));
 }
 
 void execution_answer_failure(const struct execution *self, const struct resp_answer *answer)
@@ -442,7 +459,7 @@ bool execution_step(struct execution *self, const struct execution_place *place,
         return step_list(self, place, out);
     if (self->walk != NULL && !self->is_exec)
         return execution_step_walk(self, place, &answer);
-    if (self->round == EXECUTION_BEGIN)
+    if (self->round == EXECUTION_BEGIN && self->outcome == CLIENT_OK)
         return begin(self, place, out);
     if (self->fault == NULL && may_try_apart(self, place))
         return begin_attempt(self, place, out);

@@ -90,6 +90,7 @@ struct part {
     size_t effects;              /* that they ask for */
     size_t bytes;                /* of their keys and new values */
     bool spans;                  /* their keys may be in several partitions */
+    uint64_t call;               /* the caller's name for its call; 0 at first */
     struct part *with;           /* of GETs: the next one in the same call (gather.h) ... */
     uint32_t gathered; /* ... and the queue it came from, plus 1; 0: it is not under way */
 };
@@ -246,6 +247,11 @@ void execution_give_way(struct execution *self);
  * may stand for several keys, and goes to gather.h. A WATCH is a call as lanes.h describes it. */
 bool execution_next_call(struct execution *self, const struct execution_place *place,
                          struct client_call *call);
+/* Returns true if the next call would be the first of a round that may change pairs. */
+bool execution_begins_to_write(const struct execution *self);
+/* If it has not begun, or has a call to make, it makes none, and fails as if that call had. why: a
+ * sentence in place of the reason's, or NULL. */
+void execution_give_up(struct execution *self, enum client_reason reason, const char *why);
 /* What is left of its time for a call; 0: it has no end. */
 wire_time execution_time_left(const struct execution *self, wire_time now);
 /* A call has ended. Takes the result. */

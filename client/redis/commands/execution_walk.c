@@ -48,7 +48,9 @@ static void take_keys(struct execution *self, struct buf *page)
     pairs = wire_reader_of(buf_span(page));
     while (next_key(self, &pairs, &key))
         self->pairs[self->pair_count++] =
-            (struct pair){.key = key, .ask = {.has_effect = true, .effect = WIRE_EFFECT_DELETE}};
+            (struct pair){.key = key,
+                          .hash = wire_hash(key),
+                          .ask = {.has_effect = true, .effect = WIRE_EFFECT_DELETE}};
 }
 
 void execution_take_page(struct execution *self, struct client_done *done)

@@ -38,12 +38,14 @@ struct connection *connection_new(struct wire_port *port, int file, const struct
     return self;
 }
 
+static void drop_input(struct connection *self);
+
 void connection_free(struct connection **self_p, struct wire_port *port)
 {
     struct connection *self = *self_p;
     *self_p = NULL;
     assert(TAILQ_EMPTY(&self->jobs));
-    connection_drop_input(self);
+    drop_input(self);
     wire_port_remove(port, &self->tcp);
     session_end(&self->session);
     resp_reader_free(&self->reader);
@@ -96,17 +98,24 @@ bool connection_pull(struct connection *self)
     return true;
 }
 
-void connection_drop_input(struct connection *self)
+static void drop_input(struct connection *self)
 {
     while (!STAILQ_EMPTY(&self->ahead))
         drop_chunk(self);
     wire_writer_free(&self->tcp.stream.in);
 }
 
+void connection_take_no_more(struct connection *self)
+{
+    drop_input(self);
+    self->is_waiting = false;
+    self->ends = true;
+}
+
 void connection_part(struct connection *self)
 {
     shutdown(self->tcp.stream.descriptor, SHUT_WR);
-    connection_drop_input(self);
+    drop_input(self);
     self->is_parting = true;
 }
 

@@ -8,6 +8,7 @@
 
 struct chunk;
 struct connection;
+struct hold;
 
 TAILQ_HEAD(job_queue, job);
 
@@ -20,6 +21,10 @@ struct job {
     struct execution *execution;   /* NULL: it is done */
     bool is_started;               /* it is under way, or a member of a batch that is */
     wire_time taken_at;            /* when its command was */
+    uint64_t newest_hold;          /* at that time: it waits for no newer one (holds.h) */
+    wire_time moved_at;            /* when it was started, or a call of its own ended */
+    wire_time left_at;             /* of a started job: that of its connection */
+    struct hold *hold;             /* of its keys, since its client has left; NULL: none */
     size_t read_bytes;             /* of its execution, as the loop counted them last */
     bool is_cached;                /* the client may cache what it reads */
     uint64_t redirect; /* not 0: `answer` holds keys to invalidate at the client with that number */
@@ -43,6 +48,7 @@ struct connection {
     ahead;                   /* input behind tcp.stream.in, read while the client does not read */
     size_t ahead_bytes;      /* memory of it */
     size_t *all_ahead_bytes; /* of all connections; the loop's */
+    wire_time left_at;       /* when the client closed it, wholly or by half; 0: it has not */
     wire_time overdue_at;    /* when a command of it last timed out */
     unsigned lone_commands;  /* the last so many came one by one: the client awaits each answer */
     wire_time close_at;      /* it is closed unless a command comes before that; 0: it is not */
@@ -66,8 +72,8 @@ static inline size_t connection_unread(const struct connection *self)
 void connection_fill(struct connection *self, bool waits, wire_time now);
 /* Moves the next bytes from `ahead` to tcp.stream.in. Returns false if there are none. */
 bool connection_pull(struct connection *self);
-/* Drops all input. */
-void connection_drop_input(struct connection *self);
+/* Drops all input, now and from now on. The connection ends when its jobs have their answers. */
+void connection_take_no_more(struct connection *self);
 /* The last answer is written. If the connection were closed while something of the client's is
  * unread, the system would take that answer back. */
 void connection_part(struct connection *self);

@@ -135,7 +135,15 @@ static bool end_history(struct lane *lane, struct client_done *done)
     return true;
 }
 
-void lanes_submit(struct lanes *self, const struct client_call *call)
+static void count_call(struct lanes *self, struct lane *lane, bool writes)
+{
+    self->calls++;
+    lane->calls++;
+    lane->writes += writes;
+    lane->is_due = true;
+}
+
+uint64_t lanes_submit(struct lanes *self, const struct client_call *call)
 {
     bool writes = !wire_kv_is_read(call->op);
     struct lane *lane = choose(self, writes);
@@ -143,10 +151,52 @@ void lanes_submit(struct lanes *self, const struct client_call *call)
     uint64_t id = call->op == WIRE_KV_WATCH ? begin_history(lane, call)
                                             : client_net_submit(lane->net, client_clock(), call);
     assert(id != 0);
-    self->calls++;
-    lane->calls++;
-    lane->writes += writes;
-    lane->is_due = true;
+    count_call(self, lane, writes);
+    return call->op == WIRE_KV_WATCH ? 0 : id * LANES + (uint64_t)(lane - self->all);
+}
+
+void lanes_cancel(struct lanes *self, uint64_t call)
+{
+    if (call == 0)
+        return;
+    client_net_cancel(self->all[call % LANES].net, call / LANES);
+    self->all[call % LANES].is_due = true;
+}
+
+bool lanes_may_apply(struct lanes *self, uint64_t call)
+{
+    return client_core_may_apply(client_net_watches(self->all[call % LANES].net), call / LANES);
+}
+
+void lanes_settle(struct lanes *self, uint64_t call, const struct client_done *done, void *context)
+{
+    struct lane *lane = &self->all[call % LANES];
+    const struct client_ask close = {.kind = WIRE_CALL_CLOSE,
+                                     .of_partition = true,
+                                     .partition = done->partition,
+                                     .session = done->session,
+                                     .context = context};
+    uint64_t id = client_net_ask(lane->net, &close);
+    assert(id != 0); /* it has the place of the write */
+    count_call(self, lane, false);
+}
+
+void lanes_cancel_all(struct lanes *self)
+{
+    wire_time since;
+    uint64_t id;
+    for (int i = 0; i < LANES; i++)
+        while ((id = client_core_oldest(client_net_core(self->all[i].net), &since)) != 0)
+            lanes_cancel(self, id * LANES + (uint64_t)i);
+}
+
+wire_time lanes_oldest(const struct lanes *self)
+{
+    wire_time oldest = WIRE_NEVER, since;
+    for (int i = 0; i < LANES; i++)
+        if (client_core_oldest(client_net_core(self->all[i].net), &since) != 0)
+            oldest = wire_time_min(oldest, since);
+    return oldest;
 }
 
 size_t lanes_calls(const struct lanes *self)
@@ -197,7 +247,7 @@ bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_d
             } else if (done.op != WIRE_KV_WATCH || end_history(lane, &done)) {
                 self->calls--;
                 lane->calls--;
-                lane->writes -= !wire_kv_is_read(done.op);
+                lane->writes -= !done.is_ask && !wire_kv_is_read(done.op);
                 take(argument, &done);
             }
             has_done = client_net_take(lane->net, &done);

@@ -23,8 +23,20 @@ bool lanes_have_room(const struct lanes *self);
  *
  * A WATCH is a call that ends, too. Its value is a place in the history of its key, or empty. It ends
  * with the present place as its value, and with `found` if the key was written or removed since the
- * given place, or if the servers no longer know. Its context is not NULL. */
-void lanes_submit(struct lanes *self, const struct client_call *call);
+ * given place, or if the servers no longer know. Its context is not NULL.
+ *
+ * Returns a name for the next three functions; of a WATCH 0. */
+uint64_t lanes_submit(struct lanes *self, const struct client_call *call);
+/* As client_core_cancel and client_core_may_apply. Both ignore 0, and calls that have ended. */
+void lanes_cancel(struct lanes *self, uint64_t call);
+bool lanes_may_apply(struct lanes *self, uint64_t call);
+/* That write has just ended UNKNOWN. Begins an ask with that context, which ends when the write has
+ * taken effect or never will. The write is not sent again. */
+void lanes_settle(struct lanes *self, uint64_t call, const struct client_done *done, void *context);
+/* Cancels all calls but WATCH. */
+void lanes_cancel_all(struct lanes *self);
+/* Returns when the oldest of them began; WIRE_NEVER: there is none. */
+wire_time lanes_oldest(const struct lanes *self);
 /* Calls under way. */
 size_t lanes_calls(const struct lanes *self);
 

@@ -14,8 +14,10 @@
 enum {
     EVENTS_MAX = 256, /* taken from the system at a time */
     SWEEP_MS = 1000,  /* between two looks for clients that do not read */
+    CHECK_MS = 10,    /* between two looks at the commands of clients that have left */
 };
 #define LAST_TIME (2 * WIRE_SECOND) /* for what is under way when the process ends */
+#define FAREWELL_TIME WIRE_SECOND   /* after that, for the errors of the commands that are left */
 /* A lone client's next step, or the answer to it, mostly comes within so long. */
 #define LONE_SPIN ((wire_time)100)
 
@@ -43,6 +45,7 @@ struct loop *loop_new(const struct loop_config *config)
     TAILQ_INIT(&self->touched);
     TAILQ_INIT(&self->waiting);
     TAILQ_INIT(&self->orphans);
+    TAILQ_INIT(&self->held);
     TAILQ_INIT(&self->counting);
     TAILQ_INIT(&self->counting_next);
     self->census = census_new();
@@ -164,13 +167,17 @@ static void run_round(struct loop *self, int timeout_ms)
     struct epoll_event events[EVENTS_MAX];
     loop_resume_watch(self);
     lanes_arm(self->lanes);
-    int count = wait_for_events(self, events, timeout_ms);
+    int count = wait_for_events(self, events, self->needs_checks ? CHECK_MS : timeout_ms);
     take_time(self);
     for (int i = 0; i < count; i++)
         take_event(self, &events[i]);
     if (self->now >= self->sweep_at)
         sweep(self);
     work_off(self);
+    if (self->needs_checks && self->now >= self->checked_at + CHECK_MS * WIRE_MS) {
+        loop_check_leavers(self); /* after the answers that have come, however late the round is */
+        work_off(self);
+    }
     loop_make_room(self);
 }
 
@@ -192,8 +199,15 @@ void loop_run(struct loop *self)
     wire_time end = self->now + LAST_TIME;
     wire_port_listen(&self->port, false);
     epoll_ctl(self->port.set, EPOLL_CTL_DEL, self->bell, NULL);
-    while (lanes_calls(self->lanes) > 0 && self->now < end)
+    loop_end_connections(self);
+    work_off(self);
+    while ((lanes_calls(self->lanes) > 0 || loop_owes_answers(self)) && self->now < end)
         run_round(self, SWEEP_MS / 10);
+    self->gives_up = true;
+    while (loop_owes_answers(self) && self->now < end + FAREWELL_TIME) {
+        lanes_cancel_all(self->lanes);
+        run_round(self, CHECK_MS);
+    }
 }
 
 void loop_free(struct loop **self_p)
@@ -206,6 +220,7 @@ void loop_free(struct loop **self_p)
     lanes_free(&self->lanes);
     gather_free(&self->gather);
     loop_free_orphans(self);
+    holds_clear(&self->holds);
     census_free(&self->census);
     refusals_end(&self->refusals);
     cursors_free(&self->host->cursors);

@@ -44,7 +44,8 @@ struct loop_config {
 struct loop;
 
 struct loop *loop_new(const struct loop_config *config);
-/* Until loop_stop; then it waits a moment for what is under way. */
+/* Until loop_stop. Then it takes no more commands, and answers those that it has: with an error, if
+ * the store does not answer in time. */
 void loop_run(struct loop *self);
 /* From any thread. */
 void loop_stop(struct loop *self);

@@ -8,6 +8,7 @@ static void add_job(struct loop *self, struct connection *connection, struct exe
     job->connection = connection;
     job->execution = execution;
     job->taken_at = self->now;
+    job->newest_hold = self->holds.newest;
     job->is_cached = connection->session.is_cached;
     execution->owner = job;
     execution->timeout = self->config.timeout;

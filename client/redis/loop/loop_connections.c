@@ -13,6 +13,7 @@
 
 void loop_close_connection(struct loop *self, struct connection *connection)
 {
+    loop_note_leaving(self, connection);
     loop_abandon_jobs(self, connection);
     if (connection->is_touched)
         TAILQ_REMOVE(&self->touched, connection, touched);
@@ -63,13 +64,16 @@ void loop_wake_connection(struct loop *self, struct connection *connection, uint
     }
     if ((events & EPOLLIN) != 0 && wants_input(self, connection))
         connection_fill(connection, !takes_commands(connection), self->now);
+    if (connection->is_over || (events & EPOLLRDHUP) != 0)
+        loop_note_leaving(self, connection);
     loop_touch(self, connection);
 }
 
 static void set_events(const struct loop *self, struct connection *connection)
 {
+    const uint32_t leaving = connection->left_at == 0 ? EPOLLRDHUP : 0u;
     wire_stream_await(&connection->tcp.stream,
-                      (wants_input(self, connection) ? EPOLLIN : 0u) |
+                      (wants_input(self, connection) ? EPOLLIN : leaving) |
                           (connection_unread(connection) > 0 ? EPOLLOUT : 0u));
 }
 
@@ -158,6 +162,25 @@ void loop_look_after_touched(struct loop *self)
     }
 }
 
+void loop_end_connections(struct loop *self)
+{
+    struct wire_port_client *client;
+    TAILQ_FOREACH(client, &self->port.clients, link)
+    {
+        connection_take_no_more(client->stream.owner);
+        loop_touch(self, client->stream.owner);
+    }
+}
+
+bool loop_owes_answers(const struct loop *self)
+{
+    const struct wire_port_client *client;
+    TAILQ_FOREACH(client, &self->port.clients, link)
+    if (!((const struct connection *)client->stream.owner)->is_parting)
+        return true;
+    return false;
+}
+
 void loop_make_room(struct loop *self)
 {
     struct connection *most;
@@ -178,8 +201,7 @@ static void cut_pipeline(struct loop *self, struct connection *connection)
     resp_write_error(&(struct resp_answer){.out = &self->answer},
                      "LIMIT this command and all later ones were not run: %s", why);
     connection_answer(connection, wire_writer_span(&self->answer));
-    connection_drop_input(connection);
-    connection->ends = true;
+    connection_take_no_more(connection);
     loop_say_closed(self, connection, why);
 }
 

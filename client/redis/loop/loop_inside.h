@@ -2,11 +2,12 @@
  *
  *   loop.c              the epoll set, the clock, and the order of a round
  *   loop_connections.c  sockets: admit, write, limit, close
+ *   loop_leaving.c      the commands of clients that have left
  *   loop_commands.c     received bytes become jobs, in an order that the client can rely on
  *   loop_jobs.c         jobs become calls and scripts, and their ends become answers
  *   loop_news.c         the watch of all keys: its events become messages to clients
  *
- * Each of the last four calls the ones below it, never one above: a job tells its connection of
+ * Each of the last five calls the ones below it, never one above: a job tells its connection of
  * an answer with loop_touch. */
 #ifndef MADKV_CLIENT_REDIS_LOOP_INSIDE_H
 #define MADKV_CLIENT_REDIS_LOOP_INSIDE_H
@@ -17,6 +18,7 @@
 #include "client/redis/loop/connection.h"
 #include "client/redis/commands/batch.h"
 #include "client/redis/commands/gather.h"
+#include "client/redis/commands/holds.h"
 #include "client/redis/commands/refusals.h"
 #include "client/redis/loop/lanes.h"
 #include "client/redis/loop/loop.h"
@@ -53,9 +55,16 @@ struct loop {
     struct connection_queue touched; /* something became of them in this round */
     struct job_queue waiting;        /* for room among the calls */
     struct job_queue orphans;        /* their connection is gone, and an answer is still to come */
-    struct wire_writer room;         /* scratch, of calls */
-    struct wire_writer answer;       /* scratch */
-    wire_time now;                   /* of this round */
+    struct holds holds;              /* of writes that no client waits for */
+    struct job_queue held;           /* by these, or have been given up there */
+    bool needs_checks;               /* jobs are held, or their clients have left */
+    wire_time checked_at;            /* when loop_check_leavers last ran */
+    wire_time stalled_at;            /* when it last gave up a connection */
+    struct wire_say_gate leaving_gate; /* of the line about that */
+    bool gives_up;                     /* the process ends now: no job makes another call */
+    struct wire_writer room;           /* scratch, of calls */
+    struct wire_writer answer;         /* scratch */
+    wire_time now;                     /* of this round */
     bool is_brisk[2];   /* the last wait ended within LONE_SPIN: for a command, for an answer */
     uint64_t unix_ms;   /* likewise, time of day */
     wire_time sweep_at; /* next look at who does not read */
@@ -96,10 +105,22 @@ void loop_admit(void *loop, int file, wire_time now);
 void loop_wake_connection(struct loop *self, struct connection *connection, uint32_t events);
 /* Takes the commands and writes the answers of each touched connection; may close it. */
 void loop_look_after_touched(struct loop *self);
+/* From now on no connection takes a command, and each is closed when it has its answers. */
+void loop_end_connections(struct loop *self);
+/* After that: returns true if one of them still lacks an answer. */
+bool loop_owes_answers(const struct loop *self);
 /* Closes the largest connections until all fit in config.connection_bytes. */
 void loop_make_room(struct loop *self);
 /* Closes connections whose clients have not read, or not left, for too long. */
 void loop_close_stalled(struct loop *self);
+
+/* --- loop_leaving.c --------------------------------------------------------------------------- */
+
+/* The client has closed the connection, wholly or by half. */
+void loop_note_leaving(struct loop *self, struct connection *connection);
+/* Gives up the commands of such clients that wait in vain, and lets held jobs time out. Call it often
+ * while self->needs_checks. */
+void loop_check_leavers(struct loop *self);
 
 /* --- loop_commands.c -------------------------------------------------------------------------- */
 
@@ -112,6 +133,10 @@ void loop_take_commands(struct loop *self, struct connection *connection);
 
 /* Takes all jobs from a connection; those with calls under way become orphans. */
 void loop_abandon_jobs(struct loop *self, struct connection *connection);
+/* The connection has left: its started jobs hold their keys. */
+void loop_hold_keys(struct loop *self, struct connection *connection);
+/* Goes on with the held jobs whose holds have ended, or whose time is over. */
+void loop_release_held(struct loop *self);
 /* Frees the jobs that have no connection. The lanes must be gone. */
 void loop_free_orphans(struct loop *self);
 /* Begins to count pairs. False: there is no cluster map yet. */

@@ -60,6 +60,7 @@ static void free_orphan(struct loop *self, struct job *job)
         script_children_forget(self->scripts, job->execution);
     if (job->execution != NULL)
         key_lines_leave(self->lines, job->execution);
+    holds_drop(&self->holds, &job->hold);
     execution_free(&job->execution);
     count_read_bytes(self, job);
     wire_writer_free(&job->answer);
@@ -74,6 +75,22 @@ void loop_abandon_jobs(struct loop *self, struct connection *connection)
         stop_waiting(job);
         job->connection = NULL;
         free_orphan(self, job);
+    }
+    connection->job_count = 0;
+}
+
+void loop_hold_keys(struct loop *self, struct connection *connection)
+{
+    for (struct job *job = TAILQ_FIRST(&connection->jobs); job != NULL;
+         job = TAILQ_NEXT(job, link)) {
+        if (!job->is_started || job->execution == NULL)
+            continue;
+        const bool is_held_at_start =
+            job->waits_in == &self->held && job->execution->round == EXECUTION_BEGIN;
+        if (job->hold == NULL && !is_held_at_start) /* else a crowd would go one by one */
+            job->hold = holds_add(&self->holds, job->execution);
+        job->left_at = connection->left_at;
+        self->needs_checks = true;
     }
 }
 
@@ -144,6 +161,7 @@ static void finish(struct loop *self, struct job *job, size_t size)
     loop_charge(self, connection, size);
     key_lines_leave(self->lines, job->execution);
     stop_waiting(job);
+    holds_drop(&self->holds, &job->hold);
     session_learn(&connection->session, execution);
     loop_tell_written(self, job);
     execution_free(&job->execution);
@@ -170,8 +188,10 @@ static void finish_member(struct loop *self, struct execution *member, struct sp
  * runs by itself. `error` is the answer of all, unless it is empty. */
 static void finish_joined(struct loop *self, struct execution *joined, struct span error)
 {
-    bool is_denied = joined->outcome == CLIENT_FAILED && joined->reason == CLIENT_REASON_PREFIX;
-    bool has_ended = (joined->fault == NULL && !is_denied) ||
+    bool is_for_one =
+        joined->outcome == CLIENT_FAILED &&
+        (joined->reason == CLIENT_REASON_PREFIX || joined->reason == CLIENT_REASON_CANCELLED);
+    bool has_ended = (joined->fault == NULL && !is_for_one) ||
                      (joined->said_count == 1 && !execution_has_unnamed(joined));
     if (!has_ended)
         key_lines_part(self->lines, joined);
@@ -241,6 +261,44 @@ static void count_pairs(struct loop *self, struct job *job)
         execution_tell_count(job->execution, -1);
 }
 
+static bool is_covered(struct loop *self, const struct job *job)
+{
+    return !holds_are_empty(&self->holds) &&
+           holds_cover(&self->holds, job->execution, job->newest_hold);
+}
+
+/* Returns true if the job has to wait for a hold. If its time is over, it fails. */
+static bool must_wait(struct loop *self, struct job *job)
+{
+    struct execution *execution = job->execution;
+    if (execution->outcome != CLIENT_OK || !is_covered(self, job))
+        return false;
+    if (self->now < execution->deadline && !self->gives_up)
+        return true;
+    execution_give_up(execution, CLIENT_REASON_TIMEOUT,
+                      "timeout: an earlier write of the key is in doubt");
+    return false;
+}
+
+/* Returns true if the job waits in `held` now. */
+static bool hold_back(struct loop *self, struct job *job)
+{
+    if (!must_wait(self, job))
+        return false;
+    wait_in(&self->held, job);
+    self->needs_checks = true;
+    return true;
+}
+
+/* A script or FLUSHDB may come upon more keys than it had at its start, so each write asks again. */
+static bool may_call(struct loop *self, struct job *job)
+{
+    if (self->gives_up)
+        execution_give_up(job->execution, CLIENT_REASON_CLOSED, "madkv-redis is ending");
+    return holds_are_empty(&self->holds) || !execution_begins_to_write(job->execution) ||
+           !hold_back(self, job);
+}
+
 void loop_advance_job(struct loop *self, struct job *job)
 {
     struct client_call call;
@@ -249,14 +307,14 @@ void loop_advance_job(struct loop *self, struct job *job)
     for (;;) {
         bool waits = key_lines_hold(self->lines, job->execution);
         count_read_bytes(self, job);
-        if (waits)
+        if (waits || !may_call(self, job))
             return;
         const struct execution_place place = place_of(self);
         while (lanes_have_room(self->lanes) && execution_next_call(job->execution, &place, &call)) {
             if (call.op == WIRE_KV_GET)
                 gather_add(self->gather, &place, &call);
             else
-                lanes_submit(self->lanes, &call);
+                ((struct part *)call.context)->call = lanes_submit(self->lanes, &call);
         }
         if (!execution_is_due(job->execution)) {
             if (!lanes_have_room(self->lanes))
@@ -323,6 +381,38 @@ static void set_times(const struct loop *self, struct job *job)
         job->execution->deadline = deadline > least ? deadline : least;
 }
 
+/* Begins a job by itself. */
+static void begin_job(struct loop *self, struct job *job)
+{
+    const bool is_held = hold_back(self, job);
+    if (job->connection->left_at != 0)
+        loop_hold_keys(self, job->connection);
+    if (!is_held &&
+        (job->execution->outcome != CLIENT_OK || !key_lines_add(self->lines, job->execution)))
+        loop_advance_job(self, job);
+}
+
+void loop_release_held(struct loop *self)
+{
+    struct job_queue due = TAILQ_HEAD_INITIALIZER(due);
+    struct job *job, *next;
+    self->holds.has_dropped = false;
+    for (job = TAILQ_FIRST(&self->held); job != NULL; job = next) {
+        next = TAILQ_NEXT(job, wait);
+        if (!must_wait(self, job)) {
+            stop_waiting(job);
+            wait_in(&due, job);
+        }
+    }
+    while ((job = TAILQ_FIRST(&due)) != NULL) {
+        stop_waiting(job);
+        if (job->execution->round == EXECUTION_BEGIN)
+            begin_job(self, job);
+        else
+            loop_advance_job(self, job);
+    }
+}
+
 void loop_start_jobs(struct loop *self, struct connection *connection)
 {
     const struct execution_place place = place_of(self);
@@ -331,19 +421,25 @@ void loop_start_jobs(struct loop *self, struct connection *connection)
     size_t count = 0;
     set_times(self, first);
     for (struct job *job = first; job != NULL && count < EXECUTION_MEMBERS_MAX;
-         job = TAILQ_NEXT(job, link))
+         job = TAILQ_NEXT(job, link)) {
+        if (job->execution != NULL && is_covered(self, job))
+            break;
         if (job->execution != NULL)
             waiting[count++] = job->execution;
+    }
     struct execution *batch =
         self->now < self->singles_until ? NULL : batch_new(waiting, count, &place);
-    first->is_started = true;
+    for (size_t i = 0; i < (batch == NULL ? 1 : batch->said_count); i++) {
+        struct job *job = batch == NULL ? first : batch->members[i]->owner;
+        job->is_started = true;
+        job->moved_at = self->now;
+    }
     if (batch == NULL) {
-        if (!key_lines_add(self->lines, first->execution))
-            loop_advance_job(self, first);
+        begin_job(self, first);
         return;
     }
-    for (size_t i = 0; i < batch->said_count; i++)
-        ((struct job *)batch->members[i]->owner)->is_started = true;
+    if (connection->left_at != 0)
+        loop_hold_keys(self, connection);
     own_several(self, batch);
     loop_advance_job(self, batch->owner);
 }
@@ -371,11 +467,22 @@ static void take_done(void *loop, struct client_done *done)
         buf_unref(&done->result);
         return;
     }
+    if (done->is_ask) { /* of lanes_settle */
+        struct hold *hold = done->context;
+        holds_drop(&self->holds, &hold);
+        buf_unref(&done->result);
+        return;
+    }
+    if (done->outcome == CLIENT_UNKNOWN) {
+        const struct part *part = done->context;
+        lanes_settle(self->lanes, part->call, done, holds_add_in_doubt(&self->holds, part));
+    }
     const struct execution_place place = place_of(self);
     if (gather_take(self->gather, &place, done, take_done, self))
         return;
     struct job *job = execution_of(done)->owner;
     execution_take(done);
+    job->moved_at = self->now;
     if (job->connection == NULL && job->execution->members == NULL)
         free_orphan(self, job);
     else
@@ -425,11 +532,13 @@ static void go_on_waiting(struct loop *self)
 
 bool loop_work_on_jobs(struct loop *self)
 {
+    if (self->holds.has_dropped)
+        loop_release_held(self);
     start_turns(self);
     send_gathered(self);
     bool more = lanes_work(self->lanes, take_done, self);
     more |= script_children_work(self->scripts, self->now, take_script, self);
     go_on_waiting(self);
     more |= gather_is_due(self->gather) && lanes_have_room(self->lanes);
-    return more || key_lines_are_due(self->lines);
+    return more || key_lines_are_due(self->lines) || self->holds.has_dropped;
 }
