@@ -90,8 +90,11 @@ static void enter(struct queues *self, struct call *call, struct queue *queue)
     self->bytes += bytes;
     queue->places += !call->is_queued;
     self->places += !call->is_queued;
-    if (call->is_queued)
-        TAILQ_INSERT_TAIL(&queue->waiting, call, link);
+    if (!call->is_queued)
+        return;
+    TAILQ_INSERT_TAIL(&queue->waiting, call, link);
+    /* Later calls on its key pass it now, so it must not take a place in their order after a resize. */
+    call->unordered |= queue == &self->all[QUEUE_SEVERAL];
 }
 
 static void leave(struct queues *self, struct call *call)

@@ -12,6 +12,7 @@ CANCEL_MUTANTS = [
     ("queue: scans take a partition's places", QUEUE, "call->op == WIRE_KV_SCAN || ", "", CLIENT),
     ("queue: transaction over partitions holds up its key", QUEUE,
      "    call->unordered |= queue_is_for_several(core, call);\n", "", CLIENT),
+    ("queue: transaction joins its key's order late", QUEUE, "queue == &self->all[QUEUE_SEVERAL];", "false;", CLIENT),
     ("queue: timeout never begins", QUEUE, "call->deadline == WIRE_NEVER && call->timeout != 0", "false", CLIENT),
     ("queue: transaction over partitions shares a window", SESSION, "at->is_for_several == is_for_several && ",
      "(is_for_several || true) && ", CLIENT),

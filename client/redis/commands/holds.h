@@ -3,8 +3,9 @@
  * Its client has closed the connection, or has got INDOUBT. That client may send the command again,
  * get OK, and write the key once more. The first write must not take effect after these.
  *
- * A command waits for the holds that are older than itself, so no two commands wait for each other.
- * A write in doubt waits for no command, so its hold counts as older than all. */
+ * A command waits only for the holds that are older than itself, so a stream of them cannot starve it.
+ * The hold of a write in doubt counts as older than all. A command whose own client has left waits only
+ * for those: so no two commands wait for each other, and a crowd of them still shares commits. */
 #ifndef MADKV_CLIENT_REDIS_HOLDS_H
 #define MADKV_CLIENT_REDIS_HOLDS_H
 

@@ -23,7 +23,7 @@ struct job {
     wire_time taken_at;            /* when its command was */
     uint64_t newest_hold;          /* at that time: it waits for no newer one (holds.h) */
     wire_time moved_at;            /* when it was started, or a call of its own ended */
-    wire_time left_at;             /* of a started job: that of its connection */
+    wire_time left_at;             /* that of its connection, once it holds its keys */
     struct hold *hold;             /* of its keys, since its client has left; NULL: none */
     size_t read_bytes;             /* of its execution, as the loop counted them last */
     bool is_cached;                /* the client may cache what it reads */

@@ -126,6 +126,8 @@ static void look_after(struct loop *self, struct connection *connection)
     }
     if (connection->tcp.stream.in.size > 0 || connection->ahead_bytes > 0 || connection->is_over)
         loop_take_commands(self, connection);
+    if (connection->left_at != 0)
+        loop_hold_keys(self, connection);
     bool was_open = loop_is_open(connection);
     if (loop_has_due_job(connection))
         loop_start_jobs(self, connection);

@@ -133,7 +133,7 @@ void loop_take_commands(struct loop *self, struct connection *connection);
 
 /* Takes all jobs from a connection; those with calls under way become orphans. */
 void loop_abandon_jobs(struct loop *self, struct connection *connection);
-/* The connection has left: its started jobs hold their keys. */
+/* The connection has left: its jobs hold their keys. */
 void loop_hold_keys(struct loop *self, struct connection *connection);
 /* Goes on with the held jobs whose holds have ended, or whose time is over. */
 void loop_release_held(struct loop *self);

@@ -83,12 +83,10 @@ void loop_hold_keys(struct loop *self, struct connection *connection)
 {
     for (struct job *job = TAILQ_FIRST(&connection->jobs); job != NULL;
          job = TAILQ_NEXT(job, link)) {
-        if (!job->is_started || job->execution == NULL)
+        if (job->execution == NULL || job->left_at != 0)
             continue;
-        const bool is_held_at_start =
-            job->waits_in == &self->held && job->execution->round == EXECUTION_BEGIN;
-        if (job->hold == NULL && !is_held_at_start) /* else a crowd would go one by one */
-            job->hold = holds_add(&self->holds, job->execution);
+        job->hold = holds_add(&self->holds, job->execution);
+        job->newest_hold = 0;
         job->left_at = connection->left_at;
         self->needs_checks = true;
     }
@@ -384,10 +382,7 @@ static void set_times(const struct loop *self, struct job *job)
 /* Begins a job by itself. */
 static void begin_job(struct loop *self, struct job *job)
 {
-    const bool is_held = hold_back(self, job);
-    if (job->connection->left_at != 0)
-        loop_hold_keys(self, job->connection);
-    if (!is_held &&
+    if (!hold_back(self, job) &&
         (job->execution->outcome != CLIENT_OK || !key_lines_add(self->lines, job->execution)))
         loop_advance_job(self, job);
 }
@@ -438,8 +433,6 @@ void loop_start_jobs(struct loop *self, struct connection *connection)
         begin_job(self, first);
         return;
     }
-    if (connection->left_at != 0)
-        loop_hold_keys(self, connection);
     own_several(self, batch);
     loop_advance_job(self, batch->owner);
 }

@@ -45,7 +45,7 @@ static void give_up_connection(struct loop *self, struct connection *connection)
                    connection->session.address);
 }
 
-/* Returns true if a job of a connection that has left is still under way. */
+/* Returns true if a connection that has left still has jobs. */
 static bool check_connections(struct loop *self, wire_time oldest)
 {
     bool any = false;
@@ -53,11 +53,10 @@ static bool check_connections(struct loop *self, wire_time oldest)
          client = TAILQ_NEXT(client, link)) {
         struct connection *connection = client->stream.owner;
         const struct job *first = TAILQ_FIRST(&connection->jobs);
-        if (connection->left_at == 0 || first == NULL || first->execution == NULL ||
-            !first->is_started)
+        if (connection->left_at == 0 || first == NULL)
             continue;
         any = true;
-        if (is_stalled(self, first, oldest))
+        if (first->execution != NULL && first->is_started && is_stalled(self, first, oldest))
             give_up_connection(self, connection);
     }
     return any;

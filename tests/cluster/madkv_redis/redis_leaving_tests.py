@@ -115,6 +115,14 @@ def test_redis_commands_of_a_client_that_closes_at_once_run_on_a_healthy_cluster
             require(all(isinstance(half.read(), int) for _ in range(200)), "a half-closed client lacks an answer")
         await_clients(port, 1)
         require((total := speaker.call("INCR", "n")) == 291, f"291 increments came to {total}")
+        for key in range(20):
+            for commands in ([("SET", key, 1)], [("INCR", "n"), ("INCR", "n"), ("APPEND", key, "old")]):
+                with Speaker(port) as leaver:
+                    leaver.link.sendall(b"".join(map(encode, commands)))
+            with Speaker(port) as later:
+                require(later.call("PING") == "PONG" and later.call("SET", key, "new") == "OK", "a write failed")
+        await_clients(port, 1)
+        require(set(values := speaker.call("MGET", *range(20))) == {b"new"}, f"the keys have {values}")
 
 
 def test_redis_write_in_doubt_holds_back_later_writes_of_its_keys(place: Place) -> None:

@@ -209,6 +209,38 @@ TEST(test_transaction_over_partitions_holds_up_neither_its_key_nor_a_session)
     buf_unref(&key);
 }
 
+TEST(test_transaction_that_a_resize_moves_to_another_queue_stays_out_of_the_order)
+{
+    static struct wire_check check = {.effect_count = 2};
+    struct wire_writer body = {0};
+    struct buf *key = buf_copy(key_of(0));
+    const struct client_call get_key = {.op = WIRE_KV_GET, .key = buf_span(key)};
+    check.effects[0] = (struct wire_effect){.key = buf_span(key)};
+    check.effects[1] = (struct wire_effect){.key = key_of(1)};
+    wire_check_encode(&check, &body);
+    learn_map();
+    const uint64_t first = submit(get_key);
+    for (int i = 0; i <= SHARE; i++)
+        submit((struct client_call){
+            .op = WIRE_KV_LOOK, .key = buf_span(key), .value = wire_writer_span(&body)});
+    const uint64_t last = submit(get_key);
+    world_forget(world);
+    const uint64_t ask = client_core_ask(
+        world->core, world->now, &(struct client_ask){.kind = WIRE_CALL_TOPOLOGY}, &world->out);
+    world_carry_out(world);
+    struct sent map = world_sent(world);
+    world_reply_map(world, &map, WORLD_CLUSTER, 1, 1);
+    world_expect_done(world, ask, CLIENT_OK, CLIENT_REASON_NONE);
+    for (uint64_t call = first + 1; call < last - 1; call++)
+        cancel(call, CLIENT_FAILED);
+    world_forget(world);
+    cancel(first, CLIENT_FAILED);
+    serve(last, WIRE_KV_GET, 0);
+    sent_free(&map);
+    wire_writer_free(&body);
+    buf_unref(&key);
+}
+
 /* --- cancelling ------------------------------------------------------------------------------- */
 
 static void open_session(void)
