@@ -297,6 +297,8 @@ static void begin_request(struct conductor *self, struct txn_request *request)
         conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         return;
     }
+    if (wait_refuse_silent(self, request))
+        return;
     if (request->reads && request->way != READ_LOCKED) {
         if (!(request->way == READ_TWICE ? look_begin : snapshot_begin)(self, request))
             conductor_try_again(self, request);
@@ -314,6 +316,7 @@ static void begin_request(struct conductor *self, struct txn_request *request)
 static void pump(struct conductor *self)
 {
     struct client_done done;
+    wait_make_room(self);
     reserve_pump(self);
     struct txn_request *request = TAILQ_FIRST(&self->requests);
     while (request != NULL) {

@@ -272,6 +272,10 @@ void wait_note_answer(struct conductor *self, const struct rpc *rpc,
 void wait_ping(struct conductor *self, uint32_t partition);
 /* If the client is gone or the request is too old: answers BUSY, frees it, and returns true. */
 bool wait_end_overdue(struct conductor *self, struct txn_request *request);
+/* While few places are left, answers a request that needs a silent partition at once. Returns true then. */
+bool wait_refuse_silent(struct conductor *self, struct txn_request *request);
+/* If all places are taken, leaves half of them to the requests that have long waited for a lock. */
+void wait_make_room(struct conductor *self);
 /* Pings the silent partitions among the owners. Returns true if there is one. */
 bool wait_ping_silent(struct conductor *self, const struct wire_partitions *owners);
 /* Returns true if a participant is silent, so that no attempt may begin. May free the request. */

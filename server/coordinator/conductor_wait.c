@@ -4,6 +4,7 @@
  *   - A silent partition aborts the transactions that wait for it. No new one begins until it
  *     answers a ping, so RPCs to it cannot crowd out those to other partitions.
  *   - A transaction is aborted when its client is gone, and after CALL_TIME.
+ *   - Transactions that wait for a silent partition, or long for a lock, leave places for the others.
  *   - The patient TRYs of aborted transactions are withdrawn from the lock queue. */
 #include "server/coordinator/conductor_inside.h"
 
@@ -125,6 +126,15 @@ bool wait_for_silent(struct conductor *self, struct txn_request *request)
     return true;
 }
 
+bool wait_refuse_silent(struct conductor *self, struct txn_request *request)
+{
+    if (4 * self->request_count <= 3 * self->requests_max ||
+        !wait_ping_silent(self, &request->parts.all))
+        return false;
+    give_up_silent(self, request);
+    return true;
+}
+
 /* --- the lock queue --------------------------------------------------------------------------- */
 
 /* BUSY says that nothing has changed, so a client that was only slow sends its call again. */
@@ -136,6 +146,31 @@ bool wait_end_overdue(struct conductor *self, struct txn_request *request)
     self->abandoned += is_abandoned && !request->is_reservation;
     answer_busy(self, request);
     return true;
+}
+
+static bool waits_for_lock(const struct txn_request *request)
+{
+    const struct deal *deal = request->deal;
+    if (deal == NULL)
+        return request->is_contended || request->keys != NULL;
+    for (size_t i = 0; deal->phase == DEAL_TRIES && i < deal->part_count; i++)
+        if (deal->parts[i].rpc.open && deal->parts[i].rpc.waits)
+            return true;
+    return false;
+}
+
+/* The holder of such a lock may wait for a dead partition. The oldest waiters keep their turn. */
+void wait_make_room(struct conductor *self)
+{
+    size_t waiters = 0;
+    if (self->request_count < self->requests_max)
+        return;
+    for (struct txn_request *request = TAILQ_FIRST(&self->requests), *next;
+         request != NULL && self->now - request->since >= self->silence; request = next) {
+        next = TAILQ_NEXT(request, link);
+        if (waits_for_lock(request) && ++waiters > (self->requests_max + 1) / 2)
+            answer_busy(self, request);
+    }
 }
 
 static bool is_to_be_withdrawn(const struct part *part)

@@ -477,6 +477,37 @@ TEST(test_no_transaction_begins_while_its_partition_is_silent)
     ck_assert(locked.calls[WIRE_KV_TRY] > 0 && locked.busy == 1);
 }
 
+/* The lock may wait for a dead partition. With one place left, nobody has to go. */
+TEST_LOOP(test_transactions_that_wait_long_for_a_lock_keep_half_of_the_places, 0, 2)
+{
+    enum { PLACES = 8 };
+    struct locked locked = {0};
+    begin();
+    conductor_bound(conductor, PLACES + (size_t)_i);
+    for (uint64_t i = 0; i < PLACES; i++)
+        conduct(CALL + i, false);
+    live(&locked, 500 * WIRE_MS);
+    ck_assert_int_eq(locked.busy, 0);
+    live(&locked, 1500 * WIRE_MS);
+    ck_assert_int_eq(locked.busy, _i == 0 ? PLACES / 2 : 0);
+    ck_assert(_i == 1 || locked.busy_tag == CALL + PLACES - 1);
+}
+
+TEST_LOOP(test_calls_for_a_silent_partition_leave_a_quarter_of_the_places, 0, 2)
+{
+    enum { PLACES = 8 };
+    struct locked locked = {.is_silent = true};
+    begin();
+    conductor_bound(conductor, PLACES);
+    conduct(CALL, false);
+    live(&locked, 2 * WIRE_SECOND);
+    locked.busy = 0;
+    for (uint64_t i = 1; i <= PLACES; i++)
+        conduct(CALL + i, _i == 1);
+    live(&locked, 20 * WIRE_MS);
+    ck_assert_int_eq(locked.busy, PLACES / 4);
+}
+
 TEST(test_transactions_leave_the_mover_its_places)
 {
     struct locked locked = {0};
