@@ -72,7 +72,7 @@ enum madkv_outcome madkv_start_request(struct madkv *kv, const void *request, si
     made.may_wait = wire_read_uint(&in, 1) != 0;
     made.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     made.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
-    made.unordered = made.op == WIRE_KV_TURN;
+    made.is_advice = made.unordered = made.timeout != 0;
     if (wire_read_end(&in) != WIRE_OK || !wire_kv_key_ok(made.key) ||
         (!wire_kv_is_check(made.op) && made.op != WIRE_KV_TURN))
         return handle_invalid(kv, "given other bytes, expected the request of a transaction");
@@ -188,6 +188,7 @@ enum madkv_tx_status madkv_tx_get_many(struct madkv_tx *tx, const struct madkv_b
     struct span *spans = tx->arguments = wire_realloc(tx->arguments, (count + 1) * sizeof *spans);
     for (size_t i = 0; i < count; i++)
         spans[i] = span_of(keys[i].data, keys[i].size);
+    tx_note_time(tx->core, client_clock());
     return conclude_read(tx, tx_get(tx->core, spans, count), pairs);
 }
 
@@ -212,6 +213,7 @@ enum madkv_tx_status madkv_tx_scan(struct madkv_tx *tx, const struct madkv_range
     if (scan.value_size == 0)
         return fail(tx, MADKV_TX_INVALID, "a key is 1 to 511 bytes", CLIENT_REASON_NONE);
     const struct wire_range wanted = wire_range_of(span_of(scan.value, scan.value_size));
+    tx_note_time(tx->core, client_clock());
     return conclude_read(tx, tx_scan(tx->core, &wanted), pairs);
 }
 

@@ -160,6 +160,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->unordered = from->unordered;
     call->outwaits_others = from->outwaits_others;
     call->may_wait = from->may_wait;
+    call->is_advice = from->is_advice;
     call->context = from->context;
     call->key = span_of(bytes, from->key.size);
     call->value = span_of(bytes + from->key.size, from->value.size);
@@ -193,6 +194,7 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
         effect->done = *done;
     effect->done.call = call->id;
     effect->done.context = call->context;
+    effect->done.is_advice = call->is_advice;
     effect->done.is_ask = call->is_ask;
     effect->done.op = call->op;
     effect->done.outcome = outcome;

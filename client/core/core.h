@@ -100,6 +100,7 @@ struct client_call {
                          * bytes. Ordered calls need it all or none. One over several partitions is unordered then */
     bool timeout_from_turn; /* with queue_bytes: its timeout begins when it has a place */
     bool may_wait;      /* likewise: it waits for other transactions, so it takes none of their places */
+    bool is_advice;     /* its caller can do without it; handed back, too */
     void *context;      /* handed back with the end of the call */
 };
 
@@ -165,6 +166,7 @@ enum client_reason {
 struct client_done {
     uint64_t call;               /* what submit returned */
     void *context;               /* as it was given */
+    bool is_advice;              /* likewise */
     bool is_ask;                 /* of client_core_ask: result is the answer as it is */
     uint64_t session;            /* of such a call that is OK: that field of the reply. Of an UNKNOWN write: its own */
     wire_replica leader;         /* of such a call that is OK: the leader that the reply names */

@@ -179,6 +179,7 @@ struct call {
     uint32_t group;          /* of an ask: for whom */
     bool unordered;          /* may pass others on its key */
     bool outwaits_others;    /* as submitted */
+    bool is_advice;          /* likewise */
     void *context;           /* the caller's */
     enum wire_kv_op op;      /* which */
     bool peeks;              /* of LOOK: as submitted */

@@ -11,7 +11,7 @@ struct tx *tx_new(const struct tx_config *config)
     self->deadline = config->deadline;
     self->random.state = config->seed;
     self->wants_snapshot = config->is_eager;
-    self->retry.notice_at = WIRE_NEVER;
+    self->retry.notice_at = self->retry.held_since = WIRE_NEVER;
     self->retry.ticket = wire_random_next(&self->random);
     return self;
 }
@@ -157,8 +157,12 @@ enum tx_status tx_send(struct tx *self, enum wire_kv_op op, enum wire_read_mode 
     wire_writer_clear(&self->inner);
     wire_check_encode(&self->check, op == WIRE_KV_READ ? &self->inner : &self->body);
     if (op == WIRE_KV_READ) {
-        const struct wire_read read = {mode, buf_span(self->run.views),
-                                       wire_writer_span(&self->inner)};
+        const bool is_at = mode == WIRE_READ_AT;
+        const struct wire_read read = {.mode = mode,
+                                       .views = buf_span(is_at ? self->run.views : NULL),
+                                       .check = wire_writer_span(&self->inner),
+                                       .is_local = mode == WIRE_READ_OPEN && !self->needs_all,
+                                       .renews = is_at && self->reading.renews};
         wire_read_encode(&read, &self->body);
     }
     self->step = (struct tx_step){.has_call = true,
@@ -168,6 +172,12 @@ enum tx_status tx_send(struct tx *self, enum wire_kv_op op, enum wire_read_mode 
     self->sent_conditions = self->run.conditions.count;
     self->hear = hear;
     return TX_PENDING;
+}
+
+void tx_make_advice(struct tx *self, wire_time timeout)
+{
+    self->step.call.timeout = timeout;
+    self->step.call.is_advice = self->step.call.unordered = true;
 }
 
 struct tx_checked tx_open_checked(struct span answer)
@@ -184,8 +194,13 @@ const struct tx_step *tx_step(const struct tx *self)
 
 bool tx_can_spare(const struct client_done *done)
 {
-    return (done->op == WIRE_KV_TURN && done->outcome != CLIENT_OK) ||
+    return (done->is_advice && done->outcome != CLIENT_OK) ||
            (done->op == WIRE_KV_READ && done->reason == CLIENT_REASON_OLDER);
+}
+
+void tx_note_time(struct tx *self, wire_time now)
+{
+    self->now = now;
 }
 
 enum tx_status tx_resume(struct tx *self, wire_time now, struct span answer)

@@ -2,7 +2,8 @@
  * Robinson, 1981) over one-shot transactions (wire/kv/check.h). Each call of the function is a *run*.
  *
  *     tx_read.c    A run sees one moment. Its first reads carry a guard for each earlier one. Once that
- *                  costs too much or has failed, it opens a snapshot (wire/kv/snapshot.h).
+ *                  costs too much or has failed, it opens a snapshot (wire/kv/snapshot.h). It takes an old
+ *                  value from there only if it cannot move to the present.
  *     tx_write.c   Writes wait here. The commit carries them, with a guard for each read.
  *     tx_retry.c   After a conflict the next run waits for its turn (wire/kv/turn.h), or pauses.
  *
@@ -45,7 +46,7 @@ struct tx_config {
 struct tx_step {
     wire_time pause;                /* without a call: wait so long */
     bool has_call;                  /* make this call */
-    struct client_call call;        /* if it has a timeout, it is only advice, and may fail */
+    struct client_call call;        /* if it has a timeout, it is_advice, and may fail */
     const struct wire_check *check; /* in the call; NULL: it has only its key */
 };
 
@@ -67,6 +68,8 @@ void tx_free(struct tx *self);
 
 /* Begins the next run. */
 enum tx_status tx_begin(struct tx *self, wire_time now);
+/* Before a read: the function has taken until then. */
+void tx_note_time(struct tx *self, wire_time now);
 /* Finds the pairs of those keys that exist, in their order. It copies its arguments, as all do. */
 enum tx_status tx_get(struct tx *self, const struct span *keys, size_t count);
 /* Finds the pairs by the range's bounds, limit and keys_only. */

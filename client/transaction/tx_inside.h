@@ -29,7 +29,14 @@ struct tx_run {
     enum tx_prefetch prefetch;
     struct tx_table contended; /* keys at which other transactions queue */
     struct buf *views;         /* of its snapshot; NULL: it has none */
-    uint64_t guard_cost;       /* keys that its reads have checked again */
+    wire_time fetched_at;      /* when the last read of the present was answered */
+    wire_time renewed_at;      /* when it last asked the leaders to keep the snapshot */
+    const char *loss;          /* why it has just lost a snapshot, for people; or NULL */
+    bool has_paused;           /* for so long that its snapshot may have ended */
+    bool is_outdated;          /* the last answer from the snapshot has old values */
+    bool stays;                /* at its moment: it has failed to move to the present */
+    unsigned present_reads;    /* calls that have checked the earlier reads */
+    uint64_t guard_cost;       /* keys that these have checked */
     wire_time since;           /* when the function began */
     bool reads_present;        /* it opens no snapshot merely to save work */
     bool has_conflict, is_committing;
@@ -43,6 +50,7 @@ struct tx_reading {
     size_t wanted;                              /* the first so many of them are no prefetch */
     size_t wanted_max;                          /* more were too large for one answer */
     enum wire_read_mode mode;                   /* of that call */
+    bool renews;                                /* that call is to reach all partitions */
     struct wire_writer pairs;                   /* the result */
 };
 
@@ -60,6 +68,9 @@ struct tx_retry {
     struct tx_table joined; /* of those, the ones whose queue it is in, in the same order */
     size_t kept;            /* it leaves all but so many of those queues */
     size_t granted;         /* turns that the next run has so far */
+    wire_time held_since;   /* it has had turns since then; WIRE_NEVER: it has none */
+    wire_time out_until;    /* it takes no turn before */
+    wire_time head_start;   /* that it gives the commits under way, when it has got its turns */
     uint64_t ticket, hold_ms; /* as in struct wire_turn */
     bool is_ending;           /* no run follows */
 };
@@ -69,6 +80,7 @@ struct tx {
     struct wire_random random;
     bool is_old_service;      /* a server has refused READ */
     bool wants_snapshot;      /* the next read without one opens one */
+    bool needs_all;           /* a snapshot of one partition has not been enough */
     struct tx_table expected; /* the queries of earlier runs */
     struct tx_run run;
     struct tx_reading reading;
@@ -103,6 +115,8 @@ void tx_guard_all(struct tx *self);
 /* Makes a step of self->check. mode: of a READ. */
 enum tx_status tx_send(struct tx *self, enum wire_kv_op op, enum wire_read_mode mode,
                        enum tx_status (*hear)(struct tx *self, struct span answer));
+/* Lets the step's call fail after that time, so that `hear` gets no bytes. */
+void tx_make_advice(struct tx *self, wire_time timeout);
 struct tx_checked tx_open_checked(struct span answer);
 /* That guard of tx_guard_all has failed. */
 enum tx_status tx_blame(struct tx *self, size_t which);

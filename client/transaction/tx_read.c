@@ -5,10 +5,21 @@
  * just opens another one, and ends only if a guard fails.
  *
  * Such a read also fetches what earlier runs asked for. So a function that asks for the same again
- * needs only one call, and no writer can come between. */
+ * needs only one call, and no writer can come between.
+ *
+ * An old value would fail the commit of a function that writes. So if a snapshot's value is outdated, or
+ * a prefetched one may be, the run first tries to *move*: it reads the present, again with those guards.
+ * If that fails, it has lost nothing. It takes the old value, and stays at its moment. */
 #include "client/transaction/tx_inside.h"
 
-enum { GUARD_COST_MAX = 32 }; /* about what a snapshot costs, in keys that are checked again */
+enum {
+    GUARD_COST_MAX = 32,   /* about what a snapshot costs, in keys that are checked again */
+    PRESENT_READS_MIN = 4, /* a snapshot saves work only if many more reads follow */
+};
+#define PREFETCH_LIFE (20 * WIRE_MS) /* after that, a prefetched value may be outdated */
+#define MOVE_TIMEOUT WIRE_SECOND     /* a partition of an earlier read may have died */
+#define RENEW_EVERY (WIRE_SNAPSHOT_MS * WIRE_MS / 5)
+#define RENEW_TIMEOUT (RENEW_EVERY / 2)
 
 static struct span encode(struct tx *self, const struct wire_range *range)
 {
@@ -34,6 +45,13 @@ static enum tx_status take_items(struct tx *self, struct wire_reader items,
         found->version = item.version;
         if (item.has_value)
             tx_entry_set(found, item.value);
+    }
+    run->is_outdated = is_same_moment && said->is_outdated;
+    if (!is_same_moment) {
+        buf_unref(&run->views);
+        run->fetched_at = run->renewed_at = self->now;
+        run->loss = NULL;
+        run->has_paused = false;
     }
     if (!is_same_moment && said->snapshot.size > 0) {
         run->views = buf_copy(said->snapshot);
@@ -61,6 +79,16 @@ static enum tx_status ask_for_less(struct tx *self)
     return reading->advance(self);
 }
 
+static const char *explain_loss(const struct tx *self, const struct wire_read_answer *said)
+{
+    static_assert(WIRE_UNDO_BYTES_MAX >> 20 == 32 && WIRE_SNAPSHOT_MS == 5000, "as these say");
+    if (said->lacks_bytes)
+        return " (its snapshot needed more than the 32 MiB of old values that a leader keeps)";
+    if (said->state == WIRE_READ_LOST && self->run.views != NULL && self->run.has_paused)
+        return " (its snapshot ended after 5 s without a read)";
+    return self->run.loss;
+}
+
 static enum tx_status hear_read(struct tx *self, struct span answer)
 {
     struct wire_read_answer said = {.checked = answer};
@@ -71,8 +99,9 @@ static enum tx_status hear_read(struct tx *self, struct span answer)
         return tx_bad_answer(self);
     }
     if (said.state != WIRE_READ_DONE) {
+        self->run.loss = explain_loss(self, &said);
         buf_unref(&self->run.views);
-        self->wants_snapshot = true;
+        self->wants_snapshot = self->needs_all = true;
         return self->reading.advance(self);
     }
     const struct tx_checked checked = tx_open_checked(said.checked);
@@ -82,6 +111,28 @@ static enum tx_status hear_read(struct tx *self, struct span answer)
         return tx_blame(self, checked.which);
     return checked.outcome == WIRE_CHECK_HELD ? take_items(self, checked.items, &said)
                                               : ask_for_less(self);
+}
+
+static enum tx_status hear_move(struct tx *self, struct span answer)
+{
+    struct wire_read_answer said = {.state = WIRE_READ_LOST};
+    if (self->is_old_service)
+        said = (struct wire_read_answer){.checked = answer};
+    else
+        wire_read_answer_decode(answer, &said);
+    const struct tx_checked checked = tx_open_checked(said.checked);
+    if (said.state == WIRE_READ_DONE && !checked.items.bad && checked.outcome == WIRE_CHECK_HELD)
+        return take_items(self, checked.items, &said);
+    self->run.stays = true;
+    return self->reading.advance(self);
+}
+
+/* Whatever it says, the next read finds out whether the snapshot is still there. */
+static enum tx_status hear_renewal(struct tx *self, struct span answer)
+{
+    (void)answer;
+    self->run.renewed_at = self->now;
+    return self->reading.advance(self);
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */
@@ -114,24 +165,25 @@ static void add_expected(struct tx *self)
     }
 }
 
-static enum wire_read_mode choose_mode(struct tx *self)
+static enum wire_read_mode choose_mode(struct tx *self, bool moves)
 {
     struct tx_run *run = &self->run;
     if (run->views != NULL)
-        return WIRE_READ_AT;
+        return moves ? WIRE_READ_OPEN : WIRE_READ_AT;
     run->guard_cost += run->reads.count + run->ranges.count + run->range_keys;
-    const bool opens =
-        self->wants_snapshot || (run->guard_cost > GUARD_COST_MAX && !run->reads_present);
+    const bool saves_work = run->present_reads++ >= PRESENT_READS_MIN &&
+                            run->guard_cost > GUARD_COST_MAX && !run->reads_present;
+    const bool opens = self->wants_snapshot || saves_work;
     return opens && !self->is_old_service ? WIRE_READ_OPEN : WIRE_READ_NOW;
 }
 
 /* Asks for the queries in `sent`. */
-static enum tx_status fetch(struct tx *self)
+static enum tx_status fetch(struct tx *self, bool moves)
 {
     struct tx_reading *reading = &self->reading;
     struct wire_check *check = &self->check;
     reading->wanted = reading->sent.count;
-    reading->mode = choose_mode(self);
+    reading->mode = choose_mode(self, moves);
     check->guard_count = check->effect_count = 0;
     if (reading->mode != WIRE_READ_AT)
         tx_guard_all(self);
@@ -145,8 +197,49 @@ static enum tx_status fetch(struct tx *self)
             *effect = (struct wire_effect){
                 .kind = WIRE_EFFECT_SCAN, .key = wire_range_of(name).bounds.from, .value = name};
     }
-    return tx_send(self, self->is_old_service ? WIRE_KV_LOOK : WIRE_KV_READ, reading->mode,
-                   hear_read);
+    const enum tx_status status = tx_send(self, self->is_old_service ? WIRE_KV_LOOK : WIRE_KV_READ,
+                                          reading->mode, moves ? hear_move : hear_read);
+    if (moves && status != TX_PENDING) /* it is too large */
+        return hear_move(self, span_of(NULL, 0));
+    if (moves)
+        tx_make_advice(self, MOVE_TIMEOUT);
+    return status;
+}
+
+/* After a prefetch that was too large, another snapshot might not be certain. */
+static bool may_move(const struct tx *self)
+{
+    const struct tx_run *run = &self->run;
+    return (run->is_outdated || self->now - run->fetched_at > PREFETCH_LIFE) && !run->stays &&
+           run->prefetch == TX_PREFETCH_ALL;
+}
+
+/* Returns true if the run should move before it takes that entry of `fetched`. */
+static bool wants_move(const struct tx *self, const struct tx_entry *found)
+{
+    const struct tx_run *run = &self->run;
+    const bool is_prefetched =
+        run->views == NULL || (size_t)(found - run->fetched.entries) < run->prefetched;
+    return may_move(self) && (is_prefetched || run->is_outdated);
+}
+
+static bool wants_renewal(const struct tx *self)
+{
+    return self->run.views != NULL && self->now - self->run.renewed_at >= RENEW_EVERY;
+}
+
+/* The function may read only one partition for a while, or only what was prefetched. */
+static enum tx_status renew(struct tx *self, struct span key)
+{
+    self->run.has_paused |= self->now - self->run.renewed_at >= WIRE_SNAPSHOT_MS * WIRE_MS;
+    self->check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_PRESENT, .key = key};
+    self->check.guard_count = 1;
+    self->check.effect_count = 0;
+    self->reading.renews = wire_views_are_several(buf_span(self->run.views));
+    const enum tx_status status = tx_send(self, WIRE_KV_READ, WIRE_READ_AT, hear_renewal);
+    self->reading.renews = false;
+    tx_make_advice(self, RENEW_TIMEOUT);
+    return status;
 }
 
 /* --- results ---------------------------------------------------------------------------------- */
@@ -207,10 +300,28 @@ static enum tx_status answer_keys(struct tx *self)
     return TX_OK;
 }
 
+/* Puts the keys that the read would take from `fetched` in `sent`. Returns true if one wants a move. */
+static bool list_old_keys(struct tx *self)
+{
+    bool any = false;
+    tx_table_cut(&self->reading.sent, 0);
+    TX_EACH (given, &self->reading.given) {
+        const struct span key = buf_span(given->name);
+        const struct tx_entry *found = tx_table_find(&self->run.fetched, key, false);
+        if (found == NULL || is_known(&self->run, key))
+            continue;
+        tx_table_add(&self->reading.sent, key, false);
+        any |= wants_move(self, found);
+    }
+    return any;
+}
+
 static enum tx_status advance_keys(struct tx *self)
 {
     struct tx_run *run = &self->run;
     struct tx_table *missing = &self->reading.sent;
+    if (may_move(self) && list_old_keys(self))
+        return fetch(self, true);
     tx_table_cut(missing, 0);
     TX_EACH (given, &self->reading.given) {
         const struct span key = buf_span(given->name);
@@ -227,7 +338,7 @@ static enum tx_status advance_keys(struct tx *self)
         }
     }
     tx_table_cut(missing, self->reading.wanted_max);
-    return missing->count > 0 ? fetch(self) : answer_keys(self);
+    return missing->count > 0 ? fetch(self, false) : answer_keys(self);
 }
 
 enum tx_status tx_get(struct tx *self, const struct span *keys, size_t count)
@@ -238,7 +349,9 @@ enum tx_status tx_get(struct tx *self, const struct span *keys, size_t count)
             return tx_fail(self, TX_INVALID, "a key is 1 to 511 bytes");
         tx_table_append(&self->reading.given, keys[i], false);
     }
-    return self->run.has_conflict ? TX_CONFLICT : advance_keys(self);
+    if (self->run.has_conflict)
+        return TX_CONFLICT;
+    return count > 0 && wants_renewal(self) ? renew(self, keys[0]) : advance_keys(self);
 }
 
 /* --- ranges ----------------------------------------------------------------------------------- */
@@ -344,10 +457,10 @@ static enum tx_status advance_range(struct tx *self)
         if (found == NULL && self->run.range_bytes > WIRE_RANGE_BYTES_MAX)
             return tx_fail(self, TX_INVALID,
                            "the ranges of a transaction cover at most 20,000 keys and 64 MiB");
-        if (found == NULL) {
+        if (found == NULL || wants_move(self, found)) {
             tx_table_cut(&self->reading.sent, 0);
             tx_table_append(&self->reading.sent, query, true);
-            return fetch(self);
+            return fetch(self, found != NULL);
         }
         status = take_page(self, buf_span(found->value), &rest, &is_over);
         tx_entry_set(given, encode(self, &rest));
@@ -360,5 +473,7 @@ enum tx_status tx_scan(struct tx *self, const struct wire_range *range)
     const struct span encoded = encode(self, range);
     begin_read(self, advance_range);
     tx_entry_set(tx_table_append(&self->reading.given, encoded, true), encoded);
-    return self->run.has_conflict ? TX_CONFLICT : advance_range(self);
+    if (self->run.has_conflict)
+        return TX_CONFLICT;
+    return wants_renewal(self) ? renew(self, range->bounds.from) : advance_range(self);
 }

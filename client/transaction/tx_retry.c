@@ -4,7 +4,9 @@
  *   - After a lost commit it queues for a turn at that key, if it writes the key or has lost before.
  *   - It does not send a commit that writes a key at which others queue: it queues, too. Readers of that
  *     key do not, or one change of a key that all transactions read would serialize them for good.
- *   - It keeps its turns for a few runs, since commits that were under way may still beat it.
+ *   - A quick function keeps its turns for a few runs, since commits that were under way may still beat it.
+ *   - A slow one lets those commits end before it runs. If it still loses, turns may not help it at all.
+ *     So it gives them up, and runs without them for a multiple of the time that it has held them.
  *   - Now and then a writer reads each key only when the function asks, and at the present. The
  *     function may cause a write outside the transaction, and then read that key.
  *   - If nothing of this helps, it gives up its turns, and pauses for a time that doubles. */
@@ -17,7 +19,9 @@ enum {
     TURNS_MAX = 32,    /* keys of one transaction */
     VAIN_RUNS_MAX = 3, /* in one turn */
     HOLD_MS_MIN = 250, /* a turn lasts this, and twice the time of the last run */
+    OUT_FACTOR = 4,    /* so a function that cannot win has a fifth of the time */
 };
+#define SLOW_TIME (100 * WIRE_MS) /* of a slow function's run, and of all lost runs in one turn */
 #define PAUSE_MIN WIRE_MS
 #define PAUSE_MAX (100 * WIRE_MS)
 #define NOTICE_AFTER (3 * WIRE_SECOND)
@@ -69,6 +73,8 @@ enum tx_status tx_lose(struct tx *self, const struct tx_entry *read, bool at_wri
     self->run.has_conflict = true;
     wire_writer_clear(&retry->cause);
     wire_write_key(&retry->cause, read->is_range ? "the range from " : "the key ", key_of(read));
+    if (self->run.loss != NULL)
+        wire_write_text(&retry->cause, self->run.loss);
     if (!at_write) {
         retry->has_remedy = !self->wants_snapshot;
         self->wants_snapshot = true;
@@ -84,7 +90,8 @@ static void yield_at(struct tx *self, const struct tx_table *reads)
 {
     TX_EACH (read, reads)
         if (tx_table_find(&self->run.contended, key_of(read), false) != NULL &&
-            may_add_turn(self, key_of(read)) && is_written(self, read))
+            (may_add_turn(self, key_of(read)) || self->now < self->retry.out_until) &&
+            is_written(self, read))
             tx_lose(self, read, true);
 }
 
@@ -136,9 +143,8 @@ static enum tx_status send_turn(struct tx *self, struct span key, uint64_t hold_
                                   .call = {.op = WIRE_KV_TURN,
                                            .key = key,
                                            .value = wire_writer_span(&self->body),
-                                           .timeout = hold_ms > 0 ? JOIN_TIMEOUT : LEAVE_TIMEOUT,
-                                           .unordered = true,
                                            .may_wait = hold_ms > 0}};
+    tx_make_advice(self, hold_ms > 0 ? JOIN_TIMEOUT : LEAVE_TIMEOUT);
     self->hear = hear;
     return TX_PENDING;
 }
@@ -154,13 +160,18 @@ static enum tx_status hear_left(struct tx *self, struct span answer)
 static enum tx_status hear_turn(struct tx *self, struct span answer)
 {
     struct tx_retry *retry = &self->retry;
-    struct wire_turn_answer said;
+    struct wire_turn_answer said = {0};
     if (wire_turn_answer_decode(answer, &said) != WIRE_OK)
         retry->granted = retry->turns.count;
     else if (said.is_granted)
         retry->granted++;
     else
         retry->pause = (wire_time)said.pause_ms * WIRE_MS;
+    if (said.is_granted && retry->granted == retry->turns.count &&
+        retry->held_since == WIRE_NEVER) {
+        retry->held_since = self->now;
+        retry->pause = retry->head_start;
+    }
     return advance(self);
 }
 
@@ -192,7 +203,7 @@ static enum tx_status advance(struct tx *self)
         self->hear = hear_pause;
         return TX_PENDING;
     }
-    if (retry->granted < retry->turns.count &&
+    if (retry->granted < retry->turns.count && self->now >= retry->out_until &&
         has_time_to_queue(self, (wire_time)retry->hold_ms * WIRE_MS)) {
         const struct span key = buf_span(retry->turns.entries[retry->granted].name);
         tx_table_add(&retry->joined, key, false);
@@ -216,10 +227,24 @@ static void expect_queries(struct tx *self)
     *asked = (struct tx_table){0};
 }
 
+/* If the next run tries something new, it is soon worth a turn again. */
+static void leave_long_turns(struct tx *self)
+{
+    struct tx_retry *retry = &self->retry;
+    if (retry->held_since > self->now - SLOW_TIME)
+        return;
+    const wire_time held = wire_time_min(self->now - retry->held_since, WIRE_TURN_MS_MAX * WIRE_MS);
+    retry->out_until = self->now + (retry->has_remedy ? 1 : OUT_FACTOR) * held;
+    retry->kept = 0;
+}
+
 static void plan_next_run(struct tx *self)
 {
     struct tx_retry *retry = &self->retry;
-    const uint64_t hold_ms = HOLD_MS_MIN + 2 * (uint64_t)((self->now - self->run.since) / WIRE_MS);
+    const wire_time run_time = self->now - self->run.since;
+    const uint64_t hold_ms = HOLD_MS_MIN + 2 * (uint64_t)(run_time / WIRE_MS);
+    retry->head_start = run_time < SLOW_TIME ? 0 : wire_time_min(run_time / 4, SLOW_TIME);
+    leave_long_turns(self);
     if (hold_ms > retry->hold_ms)
         retry->hold_ms = hold_ms < WIRE_TURN_MS_MAX ? hold_ms : WIRE_TURN_MS_MAX;
     if (retry->runs == 1) {
@@ -233,6 +258,8 @@ static void plan_next_run(struct tx *self)
         retry->pause = (wire_time)wire_random_below(&self->random, (uint64_t)retry->pause_max);
         retry->kept = retry->vain_runs = 0;
     }
+    if (retry->kept == 0)
+        retry->held_since = WIRE_NEVER;
     retry->has_remedy = false;
     retry->granted = 0;
     expect_queries(self);

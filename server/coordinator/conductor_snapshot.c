@@ -9,7 +9,7 @@
  * that holds its locks, so the snapshot is certain for all keys of the call.
  *
  * A snapshot that is to serve further reads includes the other partitions, too. But the call does not
- * wait long for those: it leaves them out. */
+ * wait long for those: it leaves them out. The same holds for a read that renews a snapshot. */
 #include "server/coordinator/conductor_inside.h"
 
 #include <stdlib.h>
@@ -78,7 +78,8 @@ static bool ask_part(struct conductor *self, struct deal *deal, struct part *par
     }
     if (views.size > 0 && deal->partner == NULL && is_needed(deal, part))
         parts_write(&request->parts, partition, &check);
-    const struct wire_read read = {deal->round, wire_writer_span(&views), wire_writer_span(&check)};
+    const struct wire_read read = {
+        .mode = deal->round, .views = wire_writer_span(&views), .check = wire_writer_span(&check)};
     wire_writer_clear(&self->inner);
     wire_read_encode(&read, &self->inner);
     wire_writer_free(&views);
@@ -142,11 +143,14 @@ static void answer(struct conductor *self, struct deal *deal, enum wire_read_sta
 {
     struct parts_answer answers[PARTS_ANSWERS_MAX], *next = answers;
     struct wire_writer contended = {0};
+    struct wire_read_answer all = {.state = state};
     for (const struct part *part = deal->parts; part < deal->parts + deal->part_count; part++) {
         if (!is_needed(deal, part))
             continue;
         const struct wire_read_answer said = answer_in(part->answer);
         wire_write_raw(&contended, said.contended);
+        all.is_outdated |= said.is_outdated;
+        all.lacks_bytes |= said.lacks_bytes;
         next->partition = part->rpc.partition;
         next->items = wire_checked_open(said.checked, &next->outcome, &next->which);
         next++;
@@ -155,10 +159,9 @@ static void answer(struct conductor *self, struct deal *deal, enum wire_read_sta
     if (state == WIRE_READ_DONE)
         parts_answer_all(&deal->request->parts, answers, (size_t)(next - answers), &self->inner);
     self->looked += state == WIRE_READ_DONE;
-    conductor_answer_read(self, deal->request,
-                          (struct wire_read_answer){.state = state,
-                                                    .checked = wire_writer_span(&self->inner),
-                                                    .contended = wire_writer_span(&contended)});
+    all.checked = wire_writer_span(&self->inner);
+    all.contended = wire_writer_span(&contended);
+    conductor_answer_read(self, deal->request, all);
     wire_writer_free(&contended);
     look_end(self, deal);
 }
@@ -258,7 +261,7 @@ bool snapshot_begin(struct conductor *self, struct txn_request *request)
     buf_unref(&request->views);
     if (read->mode == WIRE_READ_AT)
         request->views = buf_copy(read->views);
-    if (read->mode == WIRE_READ_OPEN)
+    if (read->mode == WIRE_READ_OPEN || read->renews)
         add_prompt_partitions(self, &partitions);
     struct deal *deal = deal_new(self, &(struct wire_deal){0}, DEAL_MARKS, &partitions);
     if (deal == NULL)

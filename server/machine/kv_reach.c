@@ -61,8 +61,10 @@ enum smr_reach kv_reach(struct span body, uint32_t partitions, struct span divis
     if (!wire_kv_is_check(op) || (partitions == 1 && division.size == 0) ||
         wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return SMR_REACH_OWN;
-    const bool opens = op == WIRE_KV_READ && wire_read_of(call.value).mode == WIRE_READ_OPEN;
-    bool apart = division.size == 0 ? opens || is_apart_as_founded(&check, call.key, partitions)
-                                    : is_apart(&check, opens, division);
+    const struct wire_read read =
+        op == WIRE_KV_READ ? wire_read_of(call.value) : (struct wire_read){0};
+    const bool needs_all = wire_read_reaches_all(&read);
+    bool apart = division.size == 0 ? needs_all || is_apart_as_founded(&check, call.key, partitions)
+                                    : is_apart(&check, needs_all, division);
     return apart ? SMR_REACH_OTHERS : SMR_REACH_OWN;
 }

@@ -13,6 +13,7 @@ enum {
 /* An answer while it is made. */
 struct draft {
     enum wire_read_state state;
+    bool is_outdated, lacks_bytes;          /* as in the answer */
     bool waits;                             /* there is no answer yet */
     struct wire_writer snapshot, contended; /* as in the answer */
     struct wire_writer committed, prepared; /* of the mark */
@@ -68,11 +69,14 @@ static void read_view(const struct kv_reading *self, const struct wire_read *rea
 {
     struct kv_store *store = self->store;
     struct kv_view view = {0};
-    if (!wire_view_find(read->views, store->share.founding.partition, &view.given) ||
-        !kv_undo_serves(&store->undo, &view.given)) {
+    const bool has_view = wire_view_find(read->views, store->share.founding.partition, &view.given);
+    if (!has_view || !kv_undo_serves(&store->undo, &view.given)) {
         draft->state = WIRE_READ_LOST;
+        draft->lacks_bytes = has_view && kv_undo_has_cut(&store->undo, &view.given);
         return;
     }
+    if (read->mode == WIRE_READ_AT)
+        kv_undo_renew(&store->undo, &view.given, store->asked_ms);
     if (read->mode == WIRE_READ_SINCE) {
         const struct wire_read_mark mark = take_mark(store, read->mode, draft);
         wire_read_mark_encode(&mark, &draft->snapshot);
@@ -83,6 +87,7 @@ static void read_view(const struct kv_reading *self, const struct wire_read *rea
     store->view = &view;
     evaluate(self);
     store->view = NULL;
+    draft->is_outdated = view.is_outdated;
     draft->waits = view.meets_part && view.state == WIRE_READ_DONE && read->mode == WIRE_READ_AT &&
                    !has_waited(self, END_WAIT_MS);
     draft->state =
@@ -90,14 +95,15 @@ static void read_view(const struct kv_reading *self, const struct wire_read *rea
 }
 
 /* On one partition one mark is a snapshot. A read has no place in the lock queue, so it waits
- * only briefly. Its client then opens a snapshot, which passes the locks. */
-static void read_present(const struct kv_reading *self, enum wire_read_mode mode,
+ * only briefly. Its client then opens a snapshot of all partitions, which passes the locks. */
+static void read_present(const struct kv_reading *self, const struct wire_read *read,
                          struct draft *draft)
 {
+    const enum wire_read_mode mode = read->mode;
     if (kv_deal_blocks(self->store, self->check)) {
         draft->state = WIRE_READ_UNDECIDED;
         draft->waits =
-            mode == WIRE_READ_OPEN || (self->since_ms != 0 && !has_waited(self, LOCK_WAIT_MS));
+            wire_read_reaches_all(read) || (self->since_ms != 0 && !has_waited(self, LOCK_WAIT_MS));
         return;
     }
     evaluate(self);
@@ -118,7 +124,9 @@ static void write_answer(const struct kv_reading *self, struct draft *draft,
     }
     struct wire_read_answer answer = {.state = draft->state,
                                       .snapshot = wire_writer_span(&draft->snapshot),
-                                      .contended = wire_writer_span(&draft->contended)};
+                                      .contended = wire_writer_span(&draft->contended),
+                                      .is_outdated = draft->is_outdated,
+                                      .lacks_bytes = draft->lacks_bytes};
     if (draft->state == WIRE_READ_DONE)
         answer.checked = wire_writer_span(&self->room->checked);
     wire_read_answer_encode(&answer, out);
@@ -132,7 +140,7 @@ enum wire_status kv_read(const struct kv_reading *self, struct wire_writer *answ
     if (read.mode == WIRE_READ_AT || read.mode == WIRE_READ_SINCE) {
         read_view(self, &read, &draft);
     } else if (self->call->op == WIRE_KV_READ) {
-        read_present(self, read.mode, &draft);
+        read_present(self, &read, &draft);
     } else {
         const struct wire_read_mark mark = take_mark(self->store, read.mode, &draft);
         wire_read_mark_encode(&mark, &draft.snapshot);

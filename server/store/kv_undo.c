@@ -50,13 +50,32 @@ void kv_undo_mark(struct kv_undo *self, uint64_t id, uint64_t until_ms)
         self->until_ms = until_ms;
 }
 
+void kv_undo_renew(struct kv_undo *self, const struct wire_view *view, uint64_t now_ms)
+{
+    const uint64_t period = now_ms / WIRE_SNAPSHOT_MS;
+    struct kv_undo_readers *readers = &self->readers[period % 2];
+    if (!readers->any || readers->period != period || view->first < readers->first)
+        *readers = (struct kv_undo_readers){.period = period, .first = view->first, .any = true};
+    if (now_ms + WIRE_SNAPSHOT_MS > self->until_ms)
+        self->until_ms = now_ms + WIRE_SNAPSHOT_MS;
+}
+
+static bool is_needed(const struct kv_undo *self, const struct kv_undo_entry *entry,
+                      uint64_t now_ms)
+{
+    for (const struct kv_undo_readers *at = self->readers; at < self->readers + 2; at++)
+        if (at->any && now_ms / WIRE_SNAPSHOT_MS <= at->period + 1 && entry->last > at->first)
+            return true;
+    return now_ms <= entry->until_ms;
+}
+
 void kv_undo_stop(struct kv_undo *self)
 {
     for (struct kv_undo_entry *at = STAILQ_FIRST(&self->entries), *next; at != NULL; at = next) {
         next = STAILQ_NEXT(at, by_age);
         free(at);
     }
-    *self = (struct kv_undo){.place = self->place};
+    *self = (struct kv_undo){.place = self->place, .cut_id = self->cut_id, .cut_at = self->cut_at};
 }
 
 static void drop_oldest(struct kv_undo *self)
@@ -77,7 +96,7 @@ void kv_undo_advance(struct kv_undo *self, uint64_t place, uint64_t now_ms)
     self->place = place;
     if (self->id != 0 && now_ms > self->until_ms)
         kv_undo_stop(self);
-    while (self->bytes > 0 && now_ms > STAILQ_FIRST(&self->entries)->until_ms)
+    while (self->bytes > 0 && !is_needed(self, STAILQ_FIRST(&self->entries), now_ms))
         drop_oldest(self);
 }
 
@@ -112,8 +131,11 @@ void kv_undo_add(struct kv_undo *self, struct span key, struct span stored)
     RB_INSERT(kv_undo_tree, &self->tree, entry);
     STAILQ_INSERT_TAIL(&self->entries, entry, by_age);
     self->bytes += size_of(key, stored);
-    while (self->bytes > WIRE_UNDO_BYTES_MAX)
+    while (self->bytes > WIRE_UNDO_BYTES_MAX) {
+        self->cut_id = self->id;
+        self->cut_at = STAILQ_FIRST(&self->entries)->last;
         drop_oldest(self);
+    }
 }
 
 /* --- reads ------------------------------------------------------------------------------------ */
@@ -122,6 +144,11 @@ bool kv_undo_serves(const struct kv_undo *self, const struct wire_view *view)
 {
     return self->id != 0 && view->undo_id == self->id && view->first >= self->since &&
            view->last <= self->place;
+}
+
+bool kv_undo_has_cut(const struct kv_undo *self, const struct wire_view *view)
+{
+    return view->undo_id != 0 && view->undo_id == self->cut_id && view->first < self->cut_at;
 }
 
 const struct kv_undo_entry *kv_undo_find(const struct kv_undo *self, const struct wire_view *view,

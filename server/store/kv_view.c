@@ -25,8 +25,10 @@ static bool undo(struct kv_store *store, struct span key, struct span *stored)
         if (entry->first <= given->last || wire_ids_have(given->uncertain, &entry->deal))
             spoil(view, entry->deal.reign == 0 ? WIRE_READ_UNCERTAIN : WIRE_READ_UNDECIDED);
         *stored = entry->stored;
+        view->is_outdated = true;
     }
     const uint64_t expiry = kv_value_expiry(*stored);
+    view->is_outdated |= expiry > given->alive_ms && expiry <= store->now_ms;
     if (expiry == 0 || expiry > given->alive_ms)
         return stored->size > 0;
     if (expiry > given->gone_ms)

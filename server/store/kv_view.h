@@ -11,6 +11,7 @@ struct kv_view {
     enum wire_read_state state; /* unless it is DONE, all that the call has read is void */
     size_t work;                /* that no limit of a page or a guard counts, in bytes */
     bool meets_part;            /* a part that the view names has yet to change a key of the call */
+    bool is_outdated;           /* a key of the call has changed since, or has expired */
 };
 
 /* These use store->view, and are otherwise like kv_store_get and kv_store_scan. */

@@ -159,6 +159,7 @@ static enum tx_status go_on(struct sim *sim, struct sim_client *client)
     }
     if (self->read_count == self->query_count)
         return commit(sim, self, time_at(sim, client));
+    tx_note_time(self->tx, time_at(sim, client));
     return read_query(self->tx, &self->queries[self->read_count]);
 }
 
@@ -172,6 +173,8 @@ static void count_answer(struct sim *sim, const struct client_call *call, struct
         wire_read_answer_decode(answer, &said) != WIRE_OK)
         return;
     sim->happenings->view_reads += said.state == WIRE_READ_DONE;
+    sim->happenings->views_outdated += said.is_outdated;
+    sim->happenings->views_renewed += call->is_advice;
     sim->happenings->views_uncertain +=
         said.state == WIRE_READ_UNCERTAIN || said.state == WIRE_READ_UNDECIDED;
     sim->happenings->views_lost += said.state == WIRE_READ_LOST;
@@ -184,7 +187,8 @@ void sim_function_hear(struct sim *sim, struct sim_client *client, const struct 
     self->status = done->outcome == CLIENT_OK || tx_can_spare(done)
                        ? tx_resume(self->tx, time_at(sim, client), done->value)
                        : end_run(sim, client, done->outcome);
-    work_later(sim, client, sim_chance(sim, 300) ? (wire_time)sim_below(sim, 100 * WIRE_MS) : 0);
+    const uint64_t most = sim_chance(sim, 100) ? 2 * WIRE_SECOND : 100 * WIRE_MS;
+    work_later(sim, client, sim_chance(sim, 300) ? (wire_time)sim_below(sim, most) : 0);
 }
 
 int sim_function_work(struct sim *sim, struct sim_client *client, struct client_out *out)

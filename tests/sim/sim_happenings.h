@@ -132,6 +132,8 @@ struct sim_happenings {
     X(functions_rerun)                                                                             \
     X(view_reads)                                                                                  \
     X(views_uncertain)                                                                             \
+    X(views_outdated)                                                                              \
+    X(views_renewed)                                                                               \
     X(views_lost)                                                                                  \
     X(turns_answered)                                                                              \
     X(reads_locked)                                                                                \

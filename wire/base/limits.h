@@ -47,7 +47,7 @@
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
 /* --- snapshots and turns (wire/kv/snapshot.h, turn.h) ----------------------------------------------- */
-#define WIRE_SNAPSHOT_MS 5000 /* that a leader keeps old values for a snapshot; then the client needs another one */
+#define WIRE_SNAPSHOT_MS 5000 /* that a leader keeps old values after a snapshot's last read; then the client needs another one */
 #define WIRE_UNDO_BYTES_MAX (32ul * 1024 * 1024) /* of those values; more: the oldest snapshots are lost */
 #define WIRE_VIEWS_BYTES_MAX (32ul * 1024) /* that describe a snapshot; more: the client gets none */
 #define WIRE_TURN_MS_MAX 5000 /* then the next contender has the turn */

@@ -7,6 +7,9 @@ enum { ID_BYTES = 17 }; /* number, reign and home */
 
 /* --- READ and READ_PART ----------------------------------------------------------------------- */
 
+/* No view ends so: it ends with an empty bin, or with an id, whose reign is not 0. */
+static const uint8_t FLAG[9];
+
 static void code_read(struct wire_codec codec, struct wire_read *read)
 {
     wire_code_array(codec, 3);
@@ -15,13 +18,36 @@ static void code_read(struct wire_codec codec, struct wire_read *read)
     wire_code_bin(codec, &read->check, WIRE_LARGE_COMMAND_BYTES_MAX);
 }
 
-WIRE_ENCODER(wire_read_encode, wire_read, code_read)
+void wire_read_encode(const struct wire_read *read, struct wire_writer *out)
+{
+    struct wire_read flagged = *read;
+    struct wire_writer views = {0};
+    if ((read->is_local || read->renews) &&
+        read->views.size + sizeof FLAG <= WIRE_VIEWS_BYTES_MAX) {
+        wire_write_raw(&views, read->views);
+        wire_write_raw(&views, span_of(FLAG, sizeof FLAG));
+        flagged.views = wire_writer_span(&views);
+    }
+    code_read(wire_writing(out), &flagged);
+    wire_writer_free(&views);
+}
+
+static void decode_read(struct wire_reader *in, struct wire_read *read)
+{
+    code_read(wire_reading(in), read);
+    struct span *views = &read->views;
+    const bool has_flag = !in->bad && views->size >= sizeof FLAG &&
+                          memcmp(views->data + views->size - sizeof FLAG, FLAG, sizeof FLAG) == 0;
+    views->size -= has_flag ? sizeof FLAG : 0;
+    read->is_local = has_flag && read->mode == WIRE_READ_OPEN;
+    read->renews = has_flag && read->mode == WIRE_READ_AT;
+}
 
 enum wire_error wire_read_decode(struct span bytes, struct wire_read *read,
                                  struct wire_check *check)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    code_read(wire_reading(&in), read);
+    decode_read(&in, read);
     check->guard_count = check->effect_count = 0;
     if (wire_read_end(&in) != WIRE_OK ||
         (read->check.size > 0 && wire_check_decode(read->check, check) != WIRE_OK))
@@ -33,19 +59,24 @@ struct wire_read wire_read_of(struct span bytes)
 {
     struct wire_reader in = wire_reader_of(bytes);
     struct wire_read read = {0};
-    code_read(wire_reading(&in), &read);
+    decode_read(&in, &read);
     assert(!in.bad);
     return read;
 }
 
 static void code_answer(struct wire_codec codec, struct wire_read_answer *answer)
 {
-    const uint32_t more = wire_code_open_array(codec, 4);
+    const bool has_flags = !codec.reads && (answer->is_outdated || answer->lacks_bytes);
+    const uint32_t more = wire_code_open_array(codec, has_flags ? 6 : 4);
     WIRE_CODE_UINT(codec, answer->state, WIRE_READ_STATES - 1);
     wire_code_bin(codec, &answer->checked, WIRE_RESULT_BYTES_MAX);
     wire_code_bin(codec, &answer->snapshot, WIRE_RESULT_BYTES_MAX);
     wire_code_bin(codec, &answer->contended, WIRE_RESULT_BYTES_MAX);
-    wire_code_skip(codec, more);
+    if (has_flags || more >= 2) {
+        wire_code_bool(codec, &answer->is_outdated);
+        wire_code_bool(codec, &answer->lacks_bytes);
+    }
+    wire_code_skip(codec, more >= 2 ? more - 2 : more);
 }
 
 WIRE_ENCODER(wire_read_answer_encode, wire_read_answer, code_answer)
@@ -118,6 +149,13 @@ static void code_view(struct wire_codec codec, struct wire_view *view)
 }
 
 WIRE_ENCODER(wire_view_write, wire_view, code_view)
+
+bool wire_views_are_several(struct span views)
+{
+    struct wire_reader in = wire_reader_of(views);
+    code_view(wire_reading(&in), &(struct wire_view){0});
+    return wire_read_more(&in);
+}
 
 bool wire_view_find(struct span views, uint32_t partition, struct wire_view *view)
 {

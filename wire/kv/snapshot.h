@@ -12,12 +12,18 @@
  *   - Any other change, and an expiry between the marks, makes a read of that key *uncertain*. The
  *     reader then needs another snapshot. CockroachDB's uncertainty interval does this with clocks.
  *
+ * One mark is a snapshot of one partition, in which each prepared part is uncertain. A reader widens
+ * such a snapshot, or moves one to the present, by opening another with a guard for each earlier read.
+ *
  * A *view* is one partition's share of a snapshot. The client carries the views, so servers have no
  * state for each snapshot. tests/unit/server/snapshot_model.c checks these rules.
  *
  *     READ       query    [mode, views, check]      a client's LOOK, for a transaction
  *     READ_PART  query    [mode, view, part]        from the coordinator; the part may be empty
- *                answer   [state, checked, views or mark, contended keys]
+ *                answer   [state, checked, views or mark, contended keys, is outdated, lacks bytes]
+ *
+ * Nine zero bytes behind the views stand for `is_local` or `renews`. Servers of 0.5.0 ignore them,
+ * and leave out the answer's last two fields.
  *
  * Neither changes replicated state, so they need no feature of their own. An older leader refuses
  * them, and the caller goes on with LOOK. */
@@ -38,7 +44,15 @@ struct wire_read {
     enum wire_read_mode mode;
     struct span views; /* of AT and SINCE: wire_view_write for each partition */
     struct span check; /* wire_check_encode; no effect writes */
+    bool is_local; /* of OPEN: if the check needs one partition, the snapshot has only that one */
+    bool renews;   /* of AT: the partitions that the check does not need keep their views, too */
 };
+
+/* Returns true if the coordinator asks further partitions, wherever the check's keys are. */
+static inline bool wire_read_reaches_all(const struct wire_read *read)
+{
+    return (read->mode == WIRE_READ_OPEN && !read->is_local) || read->renews;
+}
 
 void wire_read_encode(const struct wire_read *read, struct wire_writer *out);
 /* Also decodes the check, which may be empty. Spans point into bytes. */
@@ -61,7 +75,9 @@ struct wire_read_answer {
     struct span checked;  /* of DONE: as of LOOK; of READ_PART as in a vote (wire/kv/deal.h) */
     struct span snapshot; /* of READ with OPEN: the views, if any. Of READ_PART: the mark it took */
     struct span
-        contended; /* keys of the check that have a queue (wire/kv/turn.h); a bin for each */
+        contended;    /* keys of the check that have a queue (wire/kv/turn.h); a bin for each */
+    bool is_outdated; /* of AT that is DONE: the present has other pairs. It is only advice */
+    bool lacks_bytes; /* of LOST: the old values have passed WIRE_UNDO_BYTES_MAX */
 };
 
 void wire_read_answer_encode(const struct wire_read_answer *answer, struct wire_writer *out);
@@ -100,6 +116,8 @@ struct wire_view {
 struct wire_view wire_view_between(uint32_t partition, const struct wire_read_mark *first,
                                    const struct wire_read_mark *last);
 void wire_view_write(const struct wire_view *view, struct wire_writer *out);
+/* Returns true if there are several views. */
+bool wire_views_are_several(struct span views);
 /* Returns false if the views lack that partition. */
 bool wire_view_find(struct span views, uint32_t partition, struct wire_view *view);
 

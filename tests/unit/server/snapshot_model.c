@@ -4,14 +4,31 @@
  * writes both keys: partition 0 decides it, and partition 1 prepares a part. The first value of key 1
  * may expire. The reader marks both partitions twice, and reads each key at any later time.
  *
- * Unless a read is uncertain, it must return the value that the key had between the two rounds. The
- * search must also find a violation for each of the mistakes below. */
+ * Unless a read is uncertain, it must return the value that the key had between the two rounds.
+ *
+ * The reader may mark only one partition, once, and read only its key. That mark is its moment then.
+ * It may also have seen one key before, in an older snapshot. It then moves to the new snapshot, or
+ * widens to it, and the function must not notice.
+ *
+ * The search must also find a violation for each of the mistakes below. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum mistake { NONE, ONE_ROUND, NO_COMMITS, NO_DOUBT, NO_FORGET, NO_WAIT, NO_LOCK_TIME, MISTAKES };
+enum mistake {
+    NONE,
+    ONE_ROUND,
+    NO_COMMITS,
+    NO_DOUBT,
+    NO_FORGET,
+    NO_WAIT,
+    NO_LOCK_TIME,
+    NO_HOME,
+    NO_GUARD,
+    STORED_GUARD,
+    MISTAKES
+};
 static const char *const mistakes[MISTAKES] = {
     "none",
     "a change between the rounds is hidden",
@@ -20,6 +37,9 @@ static const char *const mistakes[MISTAKES] = {
     "a commit that was forgotten between the rounds is hidden",
     "a read does not wait for END",
     "a locked pair may expire",
+    "a snapshot of one partition hides its prepared parts",
+    "a reader moves without checking its earlier read",
+    "it checks that read against the stored value, and not in the new snapshot",
 };
 
 enum { HOME, OTHER, PARTITIONS };
@@ -44,6 +64,8 @@ struct state {
     bool has_expired;
     bool was_locked_before;    /* the part was prepared before the expiry */
     uint8_t truth[PARTITIONS]; /* when the first round ended */
+    uint8_t seen[PARTITIONS];  /* by the earlier read; UNCERTAIN: it was not of this key */
+    bool is_local;             /* the snapshot has only one partition: that with marks */
 };
 
 static enum mistake mistake;
@@ -77,6 +99,8 @@ static enum verdict judge_transaction(const struct state *state)
     const struct partition *home = &state->partitions[HOME], *other = &state->partitions[OTHER];
     if (!is_locked(other->marks[0].phase) && !is_locked(other->marks[1].phase))
         return HIDDEN;
+    if (state->is_local)
+        return mistake == NO_HOME ? HIDDEN : UNKNOWN;
     if (is_open(home->marks[0].phase))
         return mistake == NO_COMMITS ? HIDDEN : VISIBLE;
     if (is_open(home->marks[1].phase))
@@ -109,6 +133,27 @@ static uint8_t read_key(const struct state *state, int key)
         break;
     }
     return key == OTHER && at == 0 ? judge_expiry(partition) : partition->values[at];
+}
+
+/* Returns true if the reader takes the snapshot in place of its older one. */
+static bool moves(const struct state *state, int key)
+{
+    const struct partition *partition = &state->partitions[key];
+    if (mistake == STORED_GUARD)
+        return partition->values[partition->place] == state->seen[key];
+    return mistake == NO_GUARD || read_key(state, key) == state->seen[key];
+}
+
+static void judge_reads(const struct state *state, int key)
+{
+    if (state->partitions[key].mark_count < 2 ||
+        (!state->is_local && state->partitions[!key].mark_count < 2))
+        return;
+    const uint8_t value = read_key(state, key);
+    certain_reads += value != UNCERTAIN;
+    violations += value != UNCERTAIN && value != state->truth[key];
+    if (state->seen[key] != UNCERTAIN && moves(state, key))
+        violations += state->seen[key] != state->truth[key];
 }
 
 /* --- events: each returns false if it cannot happen now --------------------------------------- */
@@ -149,7 +194,7 @@ static bool mark(struct state *state, int key)
 {
     struct partition *partition = &state->partitions[key];
     const int round = partition->mark_count++;
-    if (round == 2 || round > state->partitions[!key].mark_count)
+    if (round == 2 || state->is_local || round > state->partitions[!key].mark_count)
         return false;
     partition->marks[round].place = partition->place;
     partition->marks[round].phase = state->phase;
@@ -160,18 +205,37 @@ static bool mark(struct state *state, int key)
     return true;
 }
 
+static bool is_unmarked(const struct state *state)
+{
+    return state->partitions[HOME].mark_count + state->partitions[OTHER].mark_count == 0;
+}
+
+static bool mark_alone(struct state *state, int key)
+{
+    if (!is_unmarked(state) || state->seen[!key] != UNCERTAIN || !mark(state, key))
+        return false;
+    struct partition *partition = &state->partitions[key];
+    partition->marks[partition->mark_count++] = partition->marks[0];
+    return state->is_local = true;
+}
+
+static bool read_earlier(struct state *state, int key)
+{
+    if (!is_unmarked(state) || state->seen[HOME] != UNCERTAIN || state->seen[OTHER] != UNCERTAIN)
+        return false;
+    state->seen[key] = true_value(state, key);
+    return true;
+}
+
 static void search(void)
 {
-    static bool (*const events[])(struct state *, int) = {write_plainly, advance_transaction,
-                                                          expire, mark};
-    struct state stack[128] = {{.partitions = {{.values = {FIRST}}, {.values = {FIRST}}}}};
-    for (size_t count = 1; count > 0;) {
+    static bool (*const events[])(struct state *, int) = {
+        write_plainly, advance_transaction, expire, mark, mark_alone, read_earlier};
+    struct state stack[256] = {{.partitions = {{.values = {FIRST}}, {.values = {FIRST}}}}};
+    for (size_t count = 1; count > 0 && violations == 0;) {
         const struct state state = stack[--count];
-        const int marks = state.partitions[HOME].mark_count + state.partitions[OTHER].mark_count;
         for (int key = 0; key < PARTITIONS; key++) {
-            const uint8_t value = marks == 4 ? read_key(&state, key) : UNCERTAIN;
-            certain_reads += value != UNCERTAIN;
-            violations += value != UNCERTAIN && value != state.truth[key];
+            judge_reads(&state, key);
             for (size_t i = 0; i < sizeof events / sizeof *events; i++) {
                 stack[count] = state;
                 count += events[i](&stack[count], key);
@@ -186,9 +250,9 @@ int main(void)
     for (mistake = NONE; mistake < MISTAKES; mistake++) {
         certain_reads = violations = 0;
         search();
-        printf("mistake: %s. %lu of %lu certain reads are wrong\n", mistakes[mistake], violations,
-               certain_reads);
-        is_well &= certain_reads > 0 && (violations == 0) == (mistake == NONE);
+        printf("mistake: %s. %s wrong after %lu certain reads\n", mistakes[mistake],
+               violations == 0 ? "Nothing is" : "One is", certain_reads);
+        is_well &= mistake == NONE ? certain_reads > 0 && violations == 0 : violations > 0;
     }
     return is_well ? EXIT_SUCCESS : EXIT_FAILURE;
 }

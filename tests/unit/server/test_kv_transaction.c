@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include "client/transaction/tx.h"
 #include "server/machine/kv_contenders.h"
+#include "server/machine/kv_reach.h"
 #include "tests/unit/server/two_machines.h"
 #include "tests/unit/support/test.h"
 #include "wire/base/random.h"
@@ -13,6 +14,7 @@ enum { KEYS = 8, TEXT_BYTES = 512 };
 static struct wire_random chance;
 static bool is_old;        /* the server refuses READ and TURN */
 static size_t guards_sent; /* by all calls */
+static size_t calls_sent;
 static wire_time now;
 
 static void setup(void)
@@ -21,7 +23,7 @@ static void setup(void)
     two_chore(SOURCE); /* the machine learns the log time */
     chance.state = 108;
     is_old = false;
-    guards_sent = 0;
+    guards_sent = calls_sent = 0;
     now = 0;
 }
 
@@ -38,6 +40,7 @@ static enum tx_status complete(struct tx *tx, enum tx_status status)
         now += step->pause;
         wire_writer_clear(&sides[SOURCE].answer);
         guards_sent += step->check == NULL ? 0 : step->check->guard_count;
+        calls_sent += step->has_call;
         if (step->has_call && !(is_old && wire_kv_is_local(step->call.op)) &&
             two_call(SOURCE, step->call.op, step->call.key, step->call.value) == SMR_NOT_NOW)
             break;
@@ -84,6 +87,7 @@ static const char *found(struct tx *tx, enum tx_status begun)
 static const char *get(struct tx *tx, const char *name)
 {
     const struct span key = span_text(name);
+    tx_note_time(tx, now);
     return found(tx, tx_get(tx, &key, 1));
 }
 
@@ -197,7 +201,7 @@ static void checkpoint(void)
     wire_writer_free(&part);
 }
 
-/* The twin stands still at the snapshot's moment. */
+/* The twin stands still at the snapshot's moment. The transaction tries once to leave that. */
 TEST(test_snapshot_outlasts_writes_expiries_checkpoints_and_other_snapshots)
 {
     for (int round = 0; round < 40; round++) {
@@ -210,6 +214,7 @@ TEST(test_snapshot_outlasts_writes_expiries_checkpoints_and_other_snapshots)
             write_plainly(TARGET, effect);
         }
         struct tx *tx = open_snapshot();
+        put("seen", "new");
         for (int i = 0; i < 20; i++) {
             if (below(6) == 0)
                 checkpoint();
@@ -221,7 +226,7 @@ TEST(test_snapshot_outlasts_writes_expiries_checkpoints_and_other_snapshots)
         }
         tx_free(tx);
     }
-    ck_assert_uint_eq(guards_sent, 0);
+    ck_assert_uint_le(guards_sent, 40 * 20);
 }
 
 static void overwrite_large(int keys, int times)
@@ -255,7 +260,132 @@ TEST_LOOP(test_function_runs_again_past_a_bound_only_if_its_reads_have_changed, 
     tx_free(open_snapshot());
     pass_log_time(0);
     ck_assert_str_eq(get(tx, "later"), is_disturbed ? "conflict" : "later=new ");
+    const struct span cause = tx_report(tx).cause;
+    ck_assert((memmem(cause.data, cause.size, "32 MiB", 6) != NULL) == (_i == 3));
     tx_free(tx);
+}
+
+/* The function reads fresh keys, or in its second run those that were prefetched. At last it pauses.
+ */
+TEST_LOOP(test_reads_keep_a_snapshot_alive, 0, 2)
+{
+    enum { READS = 30 };
+    struct tx *tx = open_snapshot();
+    for (int i = 0; i < READS && _i == 1; i++)
+        get(tx, (const char *)two_key(false, i).data);
+    if (_i == 1 && complete(tx, tx_begin(tx, now)) == TX_OK)
+        get(tx, "seen");
+    put("seen", "new");
+    put("later", "new");
+    for (int i = 0; i < READS; i++) {
+        now += 700 * WIRE_MS;
+        pass_log_time(700);
+        ck_assert_str_eq(get(tx, (const char *)two_key(false, i).data), "");
+    }
+    ck_assert_str_eq(get(tx, "later"), "");
+    now += 2 * WIRE_SNAPSHOT_MS * WIRE_MS;
+    pass_log_time(2 * WIRE_SNAPSHOT_MS);
+    ck_assert_uint_eq(two_figure(SOURCE, "kv.undo_bytes"), 0);
+    ck_assert_str_eq(get(tx, "last"), "conflict");
+    const struct span cause = tx_report(tx).cause;
+    ck_assert_ptr_nonnull(memmem(cause.data, cause.size, "5 s without a read", 18));
+    tx_free(tx);
+}
+
+TEST(test_reader_that_goes_on_keeps_no_older_values_than_its_own)
+{
+    overwrite_large(1, 1);
+    tx_free(open_snapshot());
+    overwrite_large(1, 1);
+    struct tx *tx = open_snapshot();
+    for (int i = 0; i < 6; i++) {
+        pass_log_time(1000);
+        get(tx, (const char *)two_key(false, 100 + i).data);
+    }
+    ck_assert_uint_eq(two_figure(SOURCE, "kv.undo_bytes"), 0);
+    tx_free(tx);
+}
+
+/* The late read is of a key or of a range. It comes from the snapshot, or was prefetched. */
+TEST_LOOP(test_function_takes_an_old_value_only_if_an_earlier_read_has_changed, 0, 8)
+{
+    const bool is_disturbed = _i & 1, is_range = _i & 2, is_prefetched = _i & 4;
+    const struct wire_range range = {.bounds = {.from = span_text("b"), .to = span_text("c")}};
+    put("busy", "old");
+    struct tx *tx = open_snapshot();
+    if (is_prefetched) {
+        found(tx,
+              is_range ? tx_scan(tx, &range) : tx_get(tx, (struct span[]){span_text("busy")}, 1));
+        complete(tx, tx_begin(tx, now));
+        get(tx, "seen");
+    }
+    put("busy", "new");
+    if (is_disturbed)
+        put("seen", "new");
+    tx_note_time(tx, now += 500 * WIRE_MS);
+    ck_assert_str_eq(is_range ? found(tx, tx_scan(tx, &range)) : get(tx, "busy"),
+                     is_disturbed ? "busy=old " : "busy=new ");
+    put("further", "new");
+    calls_sent = 0;
+    ck_assert_str_eq(get(tx, "further"), is_disturbed ? "" : "further=new ");
+    ck_assert_uint_eq(calls_sent, is_disturbed ? 1 : 2);
+    tx_write(tx, &(struct wire_effect){.kind = WIRE_EFFECT_PUT, .key = span_text("busy")});
+    ck_assert_int_eq(complete(tx, tx_commit(tx, now)), is_disturbed ? TX_CONFLICT : TX_OK);
+    tx_free(tx);
+}
+
+TEST(test_move_that_gets_no_answer_leaves_the_old_value)
+{
+    struct tx *tx = open_snapshot();
+    put("busy", "new");
+    tx_get(tx, (struct span[]){span_text("busy")}, 1);
+    two_call(SOURCE, WIRE_KV_READ, tx_step(tx)->call.key, tx_step(tx)->call.value);
+    ck_assert_int_eq(tx_resume(tx, now, wire_writer_span(&sides[SOURCE].answer)), TX_PENDING);
+    ck_assert(tx_step(tx)->call.is_advice && tx_step(tx)->call.timeout > 0);
+    ck_assert_str_eq(found(tx, tx_resume(tx, now, span_of(NULL, 0))), "");
+    tx_free(tx);
+}
+
+/* Returns where the API takes the pending read, in one of two partitions. */
+static enum smr_reach reach_of(const struct tx *tx)
+{
+    const struct client_call *call = &tx_step(tx)->call;
+    struct buf *body =
+        wire_kv_call_to_buf(&(struct wire_kv_call){.op = call->op, .value = call->value});
+    const enum smr_reach reach = kv_reach(buf_span(body), 2, span_of(NULL, 0));
+    buf_unref(&body);
+    return reach;
+}
+
+TEST(test_snapshot_needs_no_coordinator_until_it_meets_a_lock)
+{
+    const struct span key = span_text("locked");
+    struct tx *tx = begin(true);
+    two_try(1, key);
+    ck_assert_int_eq(tx_get(tx, &key, 1), TX_PENDING);
+    ck_assert_int_eq(reach_of(tx), SMR_REACH_OWN);
+    ck_assert_str_eq(found(tx, TX_PENDING), "waits");
+    pass_log_time(200);
+    ck_assert_str_eq(found(tx, TX_PENDING), "waits");
+    ck_assert_int_eq(reach_of(tx), SMR_REACH_OTHERS);
+    tx_free(tx);
+}
+
+/* The views are empty, or end with no id, or with one that has many zeros. */
+TEST_LOOP(test_flags_of_a_read_leave_its_views_as_they_are, 0, 6)
+{
+    struct wire_writer ids = {0}, views = {0}, bytes = {0};
+    if (_i / 2 == 2)
+        wire_ids_add(&ids, &(struct wire_deal){.reign = 1 << 24});
+    if (_i / 2 > 0)
+        wire_view_write(&(struct wire_view){.uncertain = wire_writer_span(&ids)}, &views);
+    const struct wire_read read = {WIRE_READ_AT, wire_writer_span(&views), .renews = _i % 2};
+    wire_read_encode(&read, &bytes);
+    const struct wire_read decoded = wire_read_of(wire_writer_span(&bytes));
+    ck_assert(decoded.renews == read.renews && span_equal(decoded.views, read.views));
+    wire_writer_free(&ids);
+    wire_writer_free(&views);
+    wire_writer_free(&bytes);
 }
 
 TEST(test_view_is_served_only_by_the_undo_log_that_marked_it)
@@ -412,6 +542,34 @@ TEST_LOOP(test_contenders_take_turns_in_order_and_send_no_commit_meanwhile, 0, 2
     ck_assert_uint_eq(two_figure(SOURCE, "kv.contenders"), 0);
     for (int i = 0; i < 4; i++)
         tx_free(all[i]);
+}
+
+/* Returns true if the next run, which takes 200 ms and loses, has a turn. */
+static bool loses_slowly(struct tx *tx)
+{
+    const wire_time before = now;
+    ck_assert_int_eq(complete(tx, tx_begin(tx, now)), TX_OK);
+    const bool has_turn = two_figure(SOURCE, "kv.contenders") > 0;
+    ck_assert(!has_turn || now - before >= 50 * WIRE_MS); /* for the commits that are under way */
+    get(tx, "hot");
+    now += 200 * WIRE_MS;
+    ck_assert_int_eq(update(tx, "hot", true), TX_CONFLICT);
+    return has_turn;
+}
+
+TEST(test_slow_function_that_loses_in_its_turn_leaves_the_others_most_of_the_time)
+{
+    struct tx *tx = begin(false);
+    char turns[16] = "";
+    get(tx, "hot");
+    now += 200 * WIRE_MS;
+    update(tx, "hot", true);
+    for (size_t i = 0; i < sizeof turns - 1; i++)
+        turns[i] = loses_slowly(tx) ? 't' : '-';
+    ck_assert_msg(strstr(turns, "t----") == turns && strchr(turns + 1, 't') != NULL &&
+                      strstr(turns, "tt") == NULL && strstr(turns, "t-t") == NULL,
+                  "%s", turns);
+    tx_free(tx);
 }
 
 TEST(test_few_calls_of_a_crowd_wait_and_a_dead_crowd_is_soon_gone)

@@ -487,7 +487,7 @@ static void seed_kv_local(struct wire_random *random, enum wire_kv_op op, struct
     wire_view_write(&(struct wire_view){.undo_id = random_u64(random)}, &views);
     wire_check_encode(&(struct wire_check){.effect_count = 1, .effects = {{.key = key}}}, &look);
     const struct wire_read read = {(enum wire_read_mode)wire_random_below(random, WIRE_READ_MODES - (op == WIRE_KV_READ)),
-                                   wire_writer_span(&views), wire_writer_span(&look)};
+                                   wire_writer_span(&views), wire_writer_span(&look), .renews = key.size % 2 == 0};
     if (op == WIRE_KV_TURN)
         wire_turn_encode(&(struct wire_turn){key, random_u64(random), wire_random_below(random, 2)}, &body);
     else
