@@ -144,6 +144,7 @@ struct group {
     bool throttles_small;         /* small calls have waited, too, and not only bulk */
     wire_time inquiry_due;        /* none of them has an earlier asks_at */
     struct session sessions[SESSIONS_MAX]; /* see there */
+    uint32_t waiting_count;       /* writes in their `waiting` */
     uint8_t session_count;        /* the first so many were used, or are one of the two with a name */
     wire_time pipelines_from;     /* it has refused a write with a predecessor, so none is sent before this time */
 };
@@ -314,10 +315,7 @@ static inline bool core_needs_map(const struct client_core *core)
 /* Writes for it wait for their numbers. */
 static inline bool group_has_waiting(const struct group *group)
 {
-    for (uint8_t i = 0; i < group->session_count; i++)
-        if (!TAILQ_EMPTY(&group->sessions[i].waiting))
-            return true;
-    return false;
+    return group->waiting_count > 0;
 }
 
 /* Requests of it are to be sent, or wait for an answer. */

@@ -95,6 +95,8 @@ void request_hold(struct client_core *core, struct request *request)
         TAILQ_REMOVE(queue, request, link);
     if (request->state == REQUEST_FLIGHT && request->watch == NULL)
         group_find(core, request->group)->flight_count--;
+    if (request->state == REQUEST_WAITING)
+        group_find(core, request->group)->waiting_count--;
     request->state = REQUEST_HELD;
 }
 
@@ -129,6 +131,7 @@ void request_enqueue(struct client_core *core, struct request *request)
     request_hold(core, request);
     if (request->kind == WIRE_CALL_WRITE && request->number == 0) {
         request->state = REQUEST_WAITING;
+        group->waiting_count++;
         insert_waiting(&group->sessions[request->session_index], request);
     } else if (throttle_limit(&group->throttle, core->now) != THROTTLE_NONE && inquiry_spares(group, request)) {
         request->state = REQUEST_READY;

@@ -127,7 +127,8 @@ static wire_time send_due(const struct client_core *core, const struct group *gr
 
 void group_pump(struct client_core *core, struct group *group)
 {
-    session_advance(core, group);
+    if (group_has_waiting(group))
+        session_advance(core, group);
     while (core->now >= send_due(core, group))
         send_request(core, group, inquiry_next_ready(core, group));
     inquiry_send(core, group);
@@ -187,5 +188,5 @@ wire_time group_deadline(const struct client_core *core, const struct group *gro
     due = wire_time_min(due, wire_time_min(timeout_of(&group->watches), watch_ping_due(group)));
     due = wire_time_min(due, wire_time_min(question_due(group), hedge_deadline(core, group)));
     due = wire_time_min(due, path_ping_due(&group->path, group_has_requests(group)));
-    return wire_time_min(due, session_deadline(core, group));
+    return group_has_waiting(group) ? wire_time_min(due, session_deadline(core, group)) : due;
 }
