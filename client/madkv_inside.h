@@ -25,11 +25,11 @@ struct madkv {
     struct client_net_config config; /* of `net`; it has a reference to the cache */
     struct wire_keys *keys;          /* read for this handle, and in `config`; NULL: none were */
     wire_time timeout;               /* of each call; 0: none */
+    size_t queue_bytes;              /* see madkv_set_queue */
     struct buf *result;        /* the last call's result; bytes given to the caller point into it */
     struct wire_reader unread; /* pairs of the last scan not taken yet */
     bool more;                 /* the last scan ended early, with pairs left */
     bool is_unordered;         /* see madkv_set_ordered */
-    size_t queue_bytes;        /* see madkv_set_queue */
     bool timeout_from_turn;    /* see madkv_set_timeout_from_turn */
     atomic_bool is_manual;     /* see madkv_set_manual_renewal; other threads may clone it */
     struct wire_reader items;  /* items of the last check not taken yet */

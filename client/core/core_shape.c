@@ -266,7 +266,8 @@ static void evict(struct client_core *core, struct call *call, bool is_other_clu
 
 static bool is_gone(const struct client_core *core, uint32_t partition)
 {
-    return partition >= wire_map_partition_count(&core->shape.map) && partition < core->server_groups &&
+    return partition >= wire_map_partition_count(&core->shape.map) &&
+           partition < core->server_groups &&
            is_in_trouble(core, core->servers[partition], GONE_AFTER);
 }
 
@@ -289,9 +290,10 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
     while (call != NULL) {
         struct call *next = TAILQ_NEXT(call, link);
         if (call->kind == WIRE_CALL_CLOSE && (is_other_cluster || is_gone(core, call->group)))
-            call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE, NULL); /* the session has gone with its partition */
+            call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE,
+                     NULL); /* the session has gone with its partition */
         else if (call->earlier == NULL && !call_is_for_managers(call) &&
-            (is_other_cluster || must_leave(core, call, slots_moved)))
+                 (is_other_cluster || must_leave(core, call, slots_moved)))
             evict(core, call, is_other_cluster);
         call = next;
     }
@@ -311,7 +313,8 @@ static void drop_idle_opens(struct client_core *core)
 {
     for (uint32_t i = wire_map_partition_count(&core->shape.map); i < core->server_groups; i++) {
         struct group *group = core->servers[i];
-        for (struct session *at = group->sessions; at < &group->sessions[group->session_count]; at++)
+        for (struct session *at = group->sessions; at < &group->sessions[group->session_count];
+             at++)
             if (at->opening != NULL && TAILQ_EMPTY(&at->waiting))
                 request_free(core, &at->opening);
     }

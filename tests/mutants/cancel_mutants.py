@@ -1,7 +1,7 @@
 """Mutants of a client's queues, and of what becomes of the calls of callers that leave: see mutants.py."""
 
 QUEUE, CORE, SESSION = "client/core/core_queue.c", "client/core/core.c", "client/core/core_session.c"
-HOLDS, CLIENT, REDIS = "client/redis/commands/holds.c", "unit-client-core", "unit-redis"
+HOLDS, CLIENT, REDIS = "client/redis/loop/holds.c", "unit-client-core", "unit-redis"
 
 CANCEL_MUTANTS = [
     ("queue: one partition takes all places", QUEUE, "queue->places + core->queues->places <", "core->queues->places <",

@@ -32,7 +32,7 @@ SNAPSHOT_MUTANTS: list[tuple[str, ...]] = [
     ("views: forgotten commit is hidden", MARKS, "home->last.forgotten_at > home->first.place", "false", UNIT),
     ("views: part of an absent home is hidden", VIEW, "wire_ids_have(given->uncertain, &entry->deal)", "false", UNIT),
     ("views: locked pair expires", "server/machine/kv_read.c", ": oldest->since_ms", ": store->now_ms", UNIT),
-    ("views: pair expires after the moment", VIEW, "expiry > given->alive_ms", "expiry > store->now_ms", UNIT),
+    ("views: pair expires after the moment", VIEW, "0 || expiry > given->alive_ms", "0 || expiry > store->now_ms", UNIT),
     ("views: dropped values are not missed", UNDO, "view->first >= self->since", "true", UNIT),
     ("views: another undo log serves", UNDO, "view->undo_id == self->id", "true", UNIT),
     ("views: reader's lock waits for its home", "server/coordinator/conductor_known.c",

@@ -18,7 +18,7 @@
 #include "client/redis/loop/connection.h"
 #include "client/redis/commands/batch.h"
 #include "client/redis/commands/gather.h"
-#include "client/redis/commands/holds.h"
+#include "client/redis/loop/holds.h"
 #include "client/redis/commands/refusals.h"
 #include "client/redis/loop/lanes.h"
 #include "client/redis/loop/loop.h"

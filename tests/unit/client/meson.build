@@ -6,7 +6,7 @@ unit_client_pure = only_threads ? [] : files(
   'lease_test.c', 'managers_test.c', 'show_test.c',
 )
 unit_client = executable('unit-client', unit_client_pure, files(
-  'fake.c', 'fork_test.c', 'library_test.c', 'program_test.c', 'state_test.c', 'world.c',
+  'callers_test.c', 'fake.c', 'fork_test.c', 'library_test.c', 'program_test.c', 'state_test.c', 'world.c',
   '../../../client/cli/call.c', '../../../client/cli/show.c', '../../../client/cli/state.c', '../../../client/cli/where.c',
 ), dependencies: [zmq_dep, client_dep, client_line_dep, support_dep, check_dep])
 test('unit-client', unit_client, depends: madkv_client_exe, timeout: 180, suite: 'threads',

@@ -1,5 +1,5 @@
 /* Which writes wait for those that no client waits for. */
-#include "client/redis/commands/holds.h"
+#include "client/redis/loop/holds.h"
 #include "tests/unit/redis/stage.h"
 
 static struct holds holds;

@@ -226,7 +226,7 @@ TEST(test_snapshot_outlasts_writes_expiries_checkpoints_and_other_snapshots)
         }
         tx_free(tx);
     }
-    ck_assert_uint_le(guards_sent, 40 * 20);
+    ck_assert_uint_le(guards_sent, 800);
 }
 
 static void overwrite_large(int keys, int times)
@@ -283,8 +283,8 @@ TEST_LOOP(test_reads_keep_a_snapshot_alive, 0, 2)
         ck_assert_str_eq(get(tx, (const char *)two_key(false, i).data), "");
     }
     ck_assert_str_eq(get(tx, "later"), "");
-    now += 2 * WIRE_SNAPSHOT_MS * WIRE_MS;
-    pass_log_time(2 * WIRE_SNAPSHOT_MS);
+    now += WIRE_MS * 2 * WIRE_SNAPSHOT_MS;
+    pass_log_time(UINT64_C(2) * WIRE_SNAPSHOT_MS);
     ck_assert_uint_eq(two_figure(SOURCE, "kv.undo_bytes"), 0);
     ck_assert_str_eq(get(tx, "last"), "conflict");
     const struct span cause = tx_report(tx).cause;

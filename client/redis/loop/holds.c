@@ -1,4 +1,4 @@
-#include "client/redis/commands/holds.h"
+#include "client/redis/loop/holds.h"
 
 #include <stdlib.h>
 
@@ -81,9 +81,11 @@ void holds_drop(struct holds *self, struct hold **hold)
 
 void holds_clear(struct holds *self)
 {
-    while (!holds_are_empty(self)) {
-        struct hold *hold = RB_ROOT(&self->keys)->hold;
-        holds_drop(self, &hold);
+    struct held_key *key;
+    while ((key = RB_MIN(held_keys, &self->keys)) != NULL) {
+        RB_REMOVE(held_keys, &self->keys, key);
+        if (--key->hold->count == 0)
+            free(key->hold);
     }
 }
 
