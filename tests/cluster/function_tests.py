@@ -22,6 +22,16 @@ NEWEST = """
         add()
     assert kv.transact(newest) == [b"x"] * 5 and len(runs) == 2, runs
     """
+# A writer changes a key between the function's snapshot and its read of that key.
+LATE = """
+    kv, other, runs = madkv.Client(sys.argv[1]), madkv.Client(sys.argv[1]), []
+    def bill(tx):
+        runs.append([tx.get(f"prices/{number}") for number in range(20)])
+        number = other.incr("invoices")
+        tx.put("invoices", str(int(tx.get("invoices") or 0) + 1))
+        return number
+    assert kv.transact(bill) + 1 == int(kv.get("invoices")) and len(runs) <= int(sys.argv[2]), len(runs)
+    """
 CROWD = """
     runs = []
     async def pop(tx):
@@ -46,6 +56,7 @@ def test_reader_ends_beside_a_writer_and_contenders_take_turns(place, protocol):
     with place.cluster(1, 2, 3, protocol=protocol) as cluster:
         holds(NEWEST, cluster.manager_addrs)
         require(total(cluster, "deals.locked_reads") == 0, "the reader took locks")
+        holds(LATE, cluster.manager_addrs, "1")
         holds(CROWD, cluster.manager_addrs, "40")
         require(total(cluster, "kv.turn_calls") > 0, "no contender took a turn")
 
@@ -73,6 +84,26 @@ def test_undisturbed_reads_log_nothing_and_need_only_their_partitions(place):
             """, cluster.manager_addrs)
 
 
+def test_reader_of_one_key_keeps_its_snapshot_of_all_partitions(place):
+    """For seven seconds, which a TTL counts."""
+    with place.cluster(1, 2, 1) as cluster:
+        holds("""
+            kv, other, runs = madkv.Client(sys.argv[1]), madkv.Client(sys.argv[1]), []
+            keys = [f"k{number}" for number in range(40)]
+            def export(tx):
+                runs.append(list(map(tx.get, keys[:20])))
+                assert len(runs) == 1
+                other.put_many(dict.fromkeys(keys, "new"))
+                with other.watch("clock", from_now=True) as clock:
+                    for _ in range(14):
+                        other.put("clock", "", ttl=0.5)
+                        next(event for event in clock if event.kind == "expired")
+                        tx.get(keys[0])
+                return tx.get_many(keys)
+            assert kv.transact(export) == [None] * 40
+            """, cluster.manager_addrs)
+
+
 def test_reader_of_several_pages_ends_although_they_change():
     holds_alone("""
         kv, runs = madkv.Client(server_addrs=sys.argv[1]), []
@@ -93,6 +124,7 @@ def test_transactions_work_while_released_servers_are_upgraded(place, release):
     with place.cluster(1, 2, 1, build=releases.programs(release)) as cluster:
         for name in cluster.servers:
             holds(CROWD, cluster.manager_addrs, "5")
+            holds(LATE, cluster.manager_addrs, "5")
             upgrade(cluster, name)
         holds(NEWEST, cluster.manager_addrs)
 
