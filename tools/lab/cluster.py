@@ -234,15 +234,15 @@ def alone_command(address, backer_path="none", build=None):
             "--backer_path", backer_path]
 
 
-def monitor_command(manager_addrs, *flags, build=None):
+def monitor_command(addrs, *flags, build=None, flag="--manager_addrs"):
     """Command that shows a cluster; flags such as --once or --json say how."""
-    return [program_path("madkv-monitor", build), "--manager_addrs", manager_addrs, *flags]
+    return [program_path("madkv-monitor", build), flag, addrs, *flags]
 
 
-def read_status(manager_addrs, build=None, flags=()):
+def read_status(addrs, build=None, flags=(), *, flag="--manager_addrs"):
     """The cluster's STATUS as madkv-monitor --json gives it, or None if it gives none."""
     monitor = start_with_parent(
-        monitor_command(manager_addrs, "--json", *flags, build=build), stdin=subprocess.DEVNULL,
+        monitor_command(addrs, "--json", *flags, build=build, flag=flag), stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True)
     try:
         output, _ = monitor.communicate(timeout=STATUS_TIMEOUT_S)
