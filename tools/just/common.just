@@ -26,7 +26,7 @@ clean:
 kill:
     @cd {{ root }} && exec tools/course/kill
 
-# write the report (report/proj<n>.md) from the logs of its runs; if runs are missing, name them and offer to make them
+# write the report (report/proj<n>.md and .pdf) from the logs of its runs; if runs are missing, name them and offer to make them
 [no-exit-message]
 report *args:
     @cd {{ root }} && tools/build programs && exec tools/report/report {{ project }} "$@"

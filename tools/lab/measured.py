@@ -23,7 +23,7 @@ import tempfile
 import time
 
 from lab import checks, cluster as local, story
-from lab.processes import cpu_s, execute, read, resident_bytes
+from lab.processes import cpu_s, execute, read
 
 RUN_LIMIT_S = 120.0          # beyond a run's own length
 LOAD_LIMIT_S = 900.0
@@ -92,14 +92,6 @@ class Measured(local.Cluster):
                 total += sum(COUNTS.unpack(file.read(COUNTS.size)))
         return total
 
-    def commits(self):
-        """Commits of all servers' logs so far, as they say."""
-        def find(status):
-            found = [node["figures"]["log.commits"] for name, node in local.nodes_in(status).items()
-                     if name in self.servers and "log.commits" in node["figures"]]  # a busy thread tells none
-            return [sum(found)] if len(found) == len(self.servers) else None
-        return self.wait_for("told the commits", find)[0]
-
     def counters(self):
         """What the servers have done so far: "commits", "flushes" if this build counts them, and by each server's
         name the bytes that it has sent to other replicas."""
@@ -122,10 +114,6 @@ class Measured(local.Cluster):
         before = sum(cpu_s(self.pid(name)) for name in self.names)
         time.sleep(seconds)
         return (sum(cpu_s(self.pid(name)) for name in self.names) - before) / seconds
-
-    def rss_bytes(self):
-        """Resident memory of all servers."""
-        return sum(resident_bytes(self.pid(name)) for name in self.servers)
 
     def bench(self, workload, clients, seconds, *flags):
         """One run of madkv-bench straight at the service; loads the records before the first."""

@@ -2,34 +2,48 @@
 
 A line that begins with @ in a text is replaced:
 
-    @plot NAME      a picture of the specification's plot NAME
-    @table NAME     the figures of that plot as a table
-    @findings NAME  what those figures show, in sentences; no text says it beforehand
-    @outside NAME   flushes, commits, processor time and memory of the runs of that plot
-    @verdicts NAME  what the runs of group NAME (fuzz or testcase) came to
-    @observed KIND  the topology and the crashes of the runs of that kind (fuzz or bench), by their logs
-    @machine        the machine, and what it can do at all
-    @protocol       the protocol that the runs used, by their logs
+    @diagram TEXT            the project's structure.svg, which TEXT describes
+    @plot NAME               a picture of the specification's plot NAME
+    @table NAME              the figures of that plot as a table
+    @counts NAME             what the servers counted in the runs of that plot
+    @explain NAME QUESTION…  a paragraph on each question of explain.py, from the runs of that plot
+    @verdicts                what the fuzz runs came to
+    @outcome NUMBER          what one testcase came to
+    @topology                the nodes and machines of the runs, by their logs
+    @observed                the topology and the crashes of each run
+    @protocol                the protocol that the runs used, by their logs
+    @comment NAME QUESTION   a place for people's own words (comments.py)
 
+A paragraph that begins with a line `@if CONDITION` stands only if the logs meet that condition (see `conditions`).
 The names of the group's members (members.md) stand below the title. Runs that are missing are named there,
 with the recipes that make them.
 """
 
+import collections
+import contextlib
 import datetime
-import json
 import os
+import shutil
 
-from lab import measured
+from lab.observer import counted
+import explain
+import logs
 import plots
+from comments import Comments
 
-FACTS_FILE = "machine.json"  # in the project's log directory: the machine as it was at the runs
 DASH = "–"
 MEMBERS_FILE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "members.md")
 MEMBERS_WANTED = "YOUR NAMES HERE"  # what it holds until people write to it
+NOTICE = "<!-- A new report replaces this file, but for your words between the marks of a comment. -->"
+KINDS = {"testcase": "testcase", "fuzz": "fuzz run", "bench": "benchmark run"}
+# Columns of the servers' counts: a count, its divisor, and a factor.
+COUNTS = {"writes a batch": ("writes", "rounds", 1), "round, ms": ("round_us", "rounds", 1e-3),
+          "wait for a batch, ms": ("queue_us", "writes", 1e-3), "flushes a batch": ("flushes", "rounds", 1),
+          "flush, ms": ("flush_us", "flushes", 1e-3), "servers' cores": ("server_cpu_ms", "ms", 1)}
 
 
 class Document:
-    """One report. `pictures`: whether to draw them."""
+    """One report. `pictures`: whether to draw plots."""
 
     def __init__(self, spec, results, target, pictures):
         self.spec = spec
@@ -37,19 +51,30 @@ class Document:
         self.target = target
         self.pictures = pictures
         self.plots = {plot["name"]: plot for plot in spec.data["plots"]}
+        self.path = os.path.join(target, spec.data["output"])
+        self.comments = Comments(self.path)
+        self.conditions = conditions(results)
 
-    def write(self):
-        """Writes it; returns its path."""
-        parts = [f"# {self.spec.data['title']}", f"**Group members:** {members()}", self._dates(),
+    def write(self, has_appendix):
+        """Replaces the old report in one step, since that holds the only copy of the comments."""
+        os.makedirs(os.path.join(self.target, "plots"), exist_ok=True)
+        parts = [f"# {self.spec.data['title']}", f"**Group members:** {members()}", NOTICE, self._dates(),
                  self._missing()]
-        for heading, file in self.spec.data["sections"]:
-            lines = [self._line(line) for line in self.spec.text(file).strip().splitlines()]
-            parts.append(f"## {heading}\n\n" + "\n".join(lines))
-        path = os.path.join(self.target, self.spec.data["output"])
-        os.makedirs(self.target, exist_ok=True)
-        with open(path, "w", encoding="utf-8") as file:
-            file.write("\n\n".join(part for part in parts if part) + "\n")
-        return path
+        for heading, *files in self.spec.data["sections"] + [["Appendix", "../appendix.md"]] * has_appendix:
+            parts.append(f"## {heading}")
+            parts += [self._paragraph(text) for file in files for text in self.spec.text(file).strip().split("\n\n")]
+        with open(self.path + ".new", "w", encoding="utf-8") as file:
+            file.write("\n\n".join(filter(None, parts + self.comments.rest())) + "\n")
+        os.replace(file.name, self.path)
+
+    def _paragraph(self, text: str) -> str:
+        is_wanted = True
+        if text.startswith("@if "):
+            condition, text = text.removeprefix("@if ").split("\n", 1)
+            is_wanted = self.conditions[condition]
+        if text.startswith("@comment "):
+            return self.comments.place(*text.split(" ", 2)[1:], is_wanted)
+        return "\n".join(map(self._line, text.splitlines())) if is_wanted else ""
 
     def _dates(self):
         if self.results.newest is None:
@@ -59,15 +84,22 @@ class Document:
         return f"Runs of {first} to {last}. Written by `just {self.spec.project}::report`."
 
     def _line(self, line):
-        if not line.startswith("@"):
+        indent, at, rest = line.partition("@")
+        if not at or indent.strip():
             return line
-        word, *names = line[1:].split()
-        return getattr(self, "_insert_" + word)(*names)
+        word, *names = rest.split()
+        return indent + getattr(self, "_insert_" + word)(*names)
+
+    def _insert_diagram(self, *words: str) -> str:
+        file = f"plots/{self.spec.project}-structure.svg"
+        shutil.copyfile(os.path.join(self.spec.folder, "structure.svg"), os.path.join(self.target, file))
+        return f"![{' '.join(words)}]({file})"
 
     # -- bench
 
-    def _axes(self, plot):
-        """(xs, series, {(x, series): result}) of a plot."""
+    def _runs(self, name: str) -> explain.Runs:
+        """The runs of a plot."""
+        plot = self.plots[name]
         group = self.spec.groups[plot["of"]]
         names = list(group["words"])
         xs, series = (list(map(str, group["words"][plot[axis]])) for axis in ("x", "series"))
@@ -76,80 +108,88 @@ class Document:
             place = tuple(run.words[names.index(plot[axis])] for axis in ("x", "series"))
             if result := self.results.get("bench", run.words):
                 results[place] = result
-        return xs, series, results
+        return explain.Runs(xs, series, results, lambda one: plots.series_name(plot["series_phrase"], one))
 
     def _insert_plot(self, name):
-        plot = self.plots[name]
-        xs, series, results = self._axes(plot)
-        if not results:
+        plot, runs = self.plots[name], self._runs(name)
+        if not runs.results:
             return "*No picture yet: none of its runs was made.*"
         if not self.pictures:
             return "*No picture was drawn; the figures are in the table.*"
         file = f"{self.spec.project}-{name}.png"
         try:
-            plots.draw(plot, xs, series, results, os.path.join(self.target, "plots", file))
+            plots.draw(plot, runs.x_values, runs.series, runs.results, os.path.join(self.target, "plots", file))
         except OSError as error:
             return f"*No picture: {error}.*"
         return f"![{plot['title']}](plots/{file})"
 
     def _insert_table(self, name):
-        plot = self.plots[name]
-        xs, series, results = self._axes(plot)
-        rows = [f"| {plot['x_text']} | " + " | ".join(
-            f"{plot['series_text']} {one}: ops/s | mean ms | p99 ms" for one in series) + " |",
-                "|---" * (1 + 3 * len(series)) + "|"]
-        for x in xs:
-            cells = [cell for one in series for cell in bench_cells(results.get((x, one)))]
-            rows.append(f"| {x} | " + " | ".join(cells) + " |")
-        return "\n".join(rows)
+        plot, runs = self.plots[name], self._runs(name)
+        head = [cell for one in runs.series
+                for cell in (f"{plots.series_name(plot['series_text'], one)}: ops/s", "mean ms", "p99 ms")]
+        return table([plot["x_text"], *head], [
+            [x.upper(), *(cell for one in runs.series
+                          for cell in bench_cells(runs.results.get((x, one)), self.conditions["both-bench"]))]
+            for x in runs.x_values], "--:")
 
-    def _insert_findings(self, name):
-        plot = self.plots[name]
-        xs, series, results = self._axes(plot)
-        lines = [line for one in series if (line := finding(f"{plot['series_text']} {one}", {
-            x: results[x, one] for x in xs if (x, one) in results}))]
-        for one in series[1:]:
-            both = [x for x in xs if (x, one) in results and (x, series[0]) in results]
-            ratios = [results[x, one]["throughput"] / results[x, series[0]]["throughput"] for x in both]
-            if ratios:
-                lines.append(f"- {plot['series_text']} {one} makes {min(ratios):.2f} to {max(ratios):.2f} times as "
-                             f"many operations a second as {plot['series_text']} {series[0]}.")
-        return "\n".join(lines) or "*No findings yet: too few of these runs were made.*"
+    def _insert_explain(self, name: str, *questions: str) -> str:
+        return "\n\n".join(explain.explain(question, self._runs(name)) for question in questions)
 
-    def _insert_outside(self, name):
-        plot = self.plots[name]
-        xs, series, results = self._axes(plot)
-        rows = [f"| {plot['series_text']}, {plot['x_text']} | flushes | commits | flushes a commit "
-                "| server CPU, s | resident, MB |", "|---|---|---|---|---|---|"]
-        for one in series:
-            for x in xs:
-                outside = (results.get((x, one)) or {}).get("outside")
-                if outside:
-                    rows.append(f"| {one}, {x} | {outside_cells(outside)} |")
-        return "\n".join(rows) if len(rows) > 2 else \
-            f"*Nothing was counted: only runs of `just {self.spec.project}::report-all` count flushes and the rest.*"
+    def _insert_counts(self, name: str) -> str:
+        plot, runs = self.plots[name], self._runs(name)
+        rows = [[f"{x.upper()} {runs.name(one)}", *(count_cell(runs, (x, one), *how) for how in COUNTS.values())]
+                for (x, one), result in runs.results.items() if result["counts"]]
+        return table([plot["x_text"], *COUNTS], rows, "--:") if rows else "*These logs hold no counts.*"
 
     # -- the others
 
-    def _insert_verdicts(self, name):
-        group = self.spec.groups[name]
-        rows = ["| " + " | ".join([*group["columns"], "outcome"]) + " |",
-                "|---" * (len(group["columns"]) + 1) + "|"]
-        for run in self.spec.of(group):
-            verdict = self.results.get(run.kind, run.words) or f"missing: `{run.recipe}`"
-            rows.append("| " + " | ".join([*run.words, verdict]) + " |")
-        return "\n".join(rows)
+    def _log(self, run) -> str:
+        """The text of a run's log; "" if the run is missing."""
+        return next((text for made, text in self.results.made if made.log_name == run.log_name), "")
 
-    def _insert_observed(self, kind: str) -> str:
-        alike: dict[str, list[str]] = {}
-        for run in self.spec.runs:
-            if run.kind == kind and self.results.get(kind, run.words):
-                cells = " | ".join(self.results.observed(run, what) for what in ("Topology", "Crashes"))
-                alike.setdefault(cells, []).append(f"`{' '.join(run.words)}`")
-        if not alike:
-            return "*No topology yet: none of these runs was made.*"
-        return "\n".join([f"| runs of `{self.spec.project}::{kind}` | observed topology | observed crashes |",
-                          "|---|---|---|", *(f"| {', '.join(runs)} | {cells} |" for cells, runs in alike.items())])
+    def _verdict(self, run) -> str:
+        return self.results.get(run.kind, run.words) or f"missing: `{run.recipe}`"
+
+    def _insert_verdicts(self):
+        group = self.spec.groups["fuzz"]
+        runs = self.spec.of(group)
+        texts = list(map(self._log, runs))
+        columns = {"outcome": list(map(self._verdict, runs)),
+                   "fuzzer": [text and ("MadKV's" if logs.is_own(text) else "the course's") for text in texts],
+                   "calls answered": [logs.first(r"^(\d+) of \d+ calls answered", text) for text in texts],
+                   "slowest call": [logs.first(r"the slowest in ([\d.]+ ms)", text) for text in texts],
+                   "observed crashes": [few_crashes(logs.observed(text, "Crashes")) for text in texts]}
+        columns = {title: cells for title, cells in columns.items() if any(cells)}
+        return table([*group["columns"], *columns],
+                     [[*run.words, *(cell or DASH for cell in cells)] for run, *cells in zip(runs, *columns.values())])
+
+    def _insert_outcome(self, number: str) -> str:
+        run = next(run for run in self.spec.runs if run.kind == "testcase" and run.words == (number,))
+        measured = logs.first(r"(no client waited longer than .*|each got the right answer within .*)", self._log(run))
+        return f"Outcome: **{self._verdict(run)}**" + (f"; {measured}." if measured else ".")
+
+    def _grouped(self, what: str) -> dict[str | None, str]:
+        """Says for each value of a line of the logs how many runs have it."""
+        kinds = collections.defaultdict(collections.Counter)
+        for run, text in self.results.made:
+            kinds[logs.observed(text, what)][KINDS[run.kind]] += 1
+        return {value: explain.listed(counted(count, kind) for kind, count in counts.items())
+                for value, counts in kinds.items()}
+
+    def _insert_topology(self) -> str:
+        parts = [f"`report-all` made {runs} on one machine: {machine}. Each run had a fresh service. All nodes and "
+                 "clients were processes on loopback, and shared that machine's processors and disk."
+                 if machine else f"The logs of {runs} do not say which machines ran them."
+                 for machine, runs in self._grouped("Machine").items()]
+        if rows := sorted([topology, runs] for topology, runs in self._grouped("Topology").items() if topology):
+            parts.append(table(["nodes, as the runs observed them", "runs"], rows))
+        return "\n\n".join(parts) or "*No topology yet: no run was made.*"
+
+    def _insert_observed(self) -> str:
+        return table(["run", "topology", "crashes"], [
+            [f"`{run.kind} {' '.join(run.words)}`",
+             *(logs.observed(text, what) or "not recorded" for what in ("Topology", "Crashes"))]
+            for run, text in self.results.made])
 
     def _insert_protocol(self):
         named = sorted(((name, runs) for name, runs in self.results.protocols.items() if name),
@@ -158,20 +198,12 @@ class Document:
             return "*No log names the protocol that ran.*"
         (name, runs), *others = named
         if len(self.results.protocols) == 1:
-            return f"**In all runs of this report, the partitions used {name}.**"
-        lines = [f"**In {len(runs)} of {len(self.results.found)} runs, the partitions used {name}.**", ""]
-        lines += [f"- `{run.recipe}` used {other}." for other, some in others for run in some]
-        lines += [f"- The log of `{run.recipe}` names no protocol." for run in self.results.protocols.get(None, [])]
+            return f"In all runs of this report, the partitions used {name}."
+        lines = [f"In {len(runs)} of {len(self.results.found)} runs, the partitions used {name}."]
+        lines += [f"`{run.recipe}` used {other}." for other, some in others for run in some]
+        if unnamed := self.results.protocols.get(None):
+            lines.append(f"The logs of {counted(len(unnamed), 'run')} name no protocol.")
         return "\n".join(lines)
-
-    def _insert_machine(self):
-        facts = read_facts(self.results.directory)
-        rows = ["| the machine | |", "|---|---|"]
-        rows += [f"| {what} | {value} |" for what, value in facts["machine"].items()]
-        for name, text in measured.LIMITS.items():
-            if name in facts.get("limits", {}):
-                rows.append(f"| {text} | {facts['limits'][name]:,.0f} /s |")
-        return "\n".join(rows)
 
     def _missing(self):
         if not self.results.missing:
@@ -180,20 +212,29 @@ class Document:
         return "\n".join(lines + [f"- `{run.recipe}` ({why})" for run, why in self.results.missing])
 
 
-def ends(results, figure, scale, form):
-    """Where a figure of a series is highest and where lowest."""
-    order = sorted(results, key=lambda x: results[x][figure])
-    return [f"{x} ({results[x][figure] * scale:{form}})" for x in (order[-1], order[0])]
+def conditions(results) -> dict[str, bool]:
+    """What `@if` can ask of the logs."""
+    met = {f"{whose}-{kind}": any(run.kind == kind and logs.is_own(text) == (whose == "own")
+                                  for run, text in results.made)
+           for whose in ("own", "course") for kind in ("fuzz", "bench")}
+    crashing = [text for run, text in results.made if run.is_crashing]
+    return {**met, "both-bench": met["own-bench"] and met["course-bench"],
+            "unknown-machines": any(not logs.observed(text, "Machine") for _, text in results.made),
+            "unknown-crashes": any(not logs.observed(text, "Crashes") for text in crashing),
+            "scripted-crashes": any(logs.observed(text, "Machine") for text in crashing)}
 
 
-def finding(name, results):
-    """What a series shows, or "": `results` by what is on the x-axis."""
-    if len(results) < 2:
-        return ""
-    most, fewest = ends(results, "throughput", 1, ",.0f")
-    longest, shortest = ends(results, "mean", 1e-3, ".2f")
-    return (f"- {name}: the most operations a second at {most}, the fewest at {fewest}; the longest mean latency, in ms, "
-            f"at {longest}, the shortest at {shortest}.")
+def few_crashes(crashes: str | None) -> str | None:
+    """Counts the crashes of a list that is too long for a cell."""
+    if not crashes or crashes.count(",") < 2:
+        return crashes
+    return f"{crashes.count(',') + 1} in all, {crashes.count('(leader)')} of a leader"
+
+
+def table(head: list[str], rows: list[list[str]], alignment: str = "---") -> str:
+    """`alignment` is that of all columns but the first."""
+    lines = ["| " + " | ".join(cells) + " |" for cells in (head, *rows)]
+    return "\n".join([lines[0], "|---" + f"|{alignment}" * (len(head) - 1) + "|", *lines[1:]])
 
 
 def members():
@@ -202,33 +243,15 @@ def members():
         return " ".join(file.read().split())
 
 
-def bench_cells(result):
+def bench_cells(result, marks_course):
     """Throughput, mean and p99 as cells."""
     if result is None:
         return [DASH] * 3
-    return [f"{result['throughput']:,.0f}", f"{result['mean'] / 1000:.2f}",
-            f"{result['p99'] / 1000:.1f}"]
+    star = "\\*" if marks_course and result["calls_each"] is None else ""
+    return [f"{star}{result['throughput']:,.0f}", f"{result['mean'] / 1000:.2f}", f"{result['p99'] / 1000:.1f}"]
 
 
-def outside_cells(outside):
-    """The cells of a run's counts."""
-    ratio = f"{outside['flushes'] / outside['commits']:.2f}" if outside["commits"] else DASH
-    return (f"{outside['flushes']:,} | {outside['commits']:,} | {ratio} | {outside['cpu_s']:.1f} "
-            f"| {outside['rss_mb']:.0f}")
-
-
-def read_facts(directory):
-    """The machine as it was when the runs were made, else as it is."""
-    try:
-        with open(os.path.join(directory, FACTS_FILE), encoding="utf-8") as file:
-            return json.load(file)
-    except (FileNotFoundError, ValueError):
-        return {"machine": measured.machine()}
-
-
-def write_facts(directory):
-    """Measures the machine, for reports to come."""
-    os.makedirs(directory, exist_ok=True)
-    facts = {"machine": measured.machine(), "limits": measured.limits()}
-    with open(os.path.join(directory, FACTS_FILE), "w", encoding="utf-8") as file:
-        json.dump(facts, file)
+def count_cell(runs: explain.Runs, place: explain.Place, name: str, unit: str, factor: float) -> str:
+    with contextlib.suppress(explain.Uncounted):
+        return f"{runs.per(place, name, unit) * factor:.2f}"
+    return DASH

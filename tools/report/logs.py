@@ -12,8 +12,7 @@ TYPE_LINE = re.compile(rf"({'|'.join(TYPES)})\s+ops\s+{NUMBER}\s+avg\s+{NUMBER}\
                        rf"\s+p99\s+{NUMBER}\s+us$")
 THROUGHPUT = re.compile(rf"Throughput:\s+{NUMBER} ops/sec")
 CALLS_EACH = re.compile(r", (\d+) calls each")
-OUTSIDE = re.compile(rf"Outside: flushes (\d+), commits (\d+), server CPU {NUMBER} s, "
-                     rf"resident {NUMBER} MB")
+COUNT = re.compile(r"(\w+) (\d+)")
 FUZZ_RESULT = re.compile(r"Fuzz testing result:.*\b(PASSED|FAILED|UNFAIR)\s*$", re.M)
 TEST_RESULT = re.compile(r"^(?:Testcase \d+: (PASSED|FAILED)|(As promised)|(The demonstration failed))",
                          re.M)
@@ -25,10 +24,15 @@ class LogError(Exception):
     """The log is not one of a whole run; the text says why."""
 
 
-def outside_line(flushes, commits, cpu_s, rss_bytes):
-    """What was counted outside the servers, as a line behind a bench log."""
-    return (f"Outside: flushes {flushes}, commits {commits}, server CPU {cpu_s:.2f} s, "
-            f"resident {rss_bytes / 1e6:.1f} MB")
+def is_own(text: str) -> bool:
+    """Whether MadKV's fuzzer or bencher wrote this log. The course's tools do not say how many calls they make."""
+    return CALLS_EACH.search(text) is not None
+
+
+def first(pattern: str, text: str) -> str | None:
+    """Returns what the pattern's group matches, or None."""
+    found = re.search(pattern, text, re.M)
+    return found and found[1]
 
 
 def protocol(text):
@@ -38,9 +42,9 @@ def protocol(text):
 
 
 def observed(text: str, what: str) -> str | None:
-    """Returns the rest of the line `Topology` or `Crashes` (tools/lab/observer.py), or None if the log does not say."""
-    found = re.search(rf"^{what}: (.*)", text, re.M)
-    return found[1] if found and found[1] != "not known" else None
+    """Returns the rest of the line `Topology`, `Crashes`, `Counted` or `Machine`, or None if the log does not say."""
+    found = first(rf"^{what}: (.*)", text)
+    return None if found == "not known" else found
 
 
 def require_crashes(text: str, wanted: int) -> None:
@@ -68,10 +72,10 @@ def phase(lines):
 
 
 def bench(text, calls_min=0):
-    """{"throughput", "mean", "p99", "types", "calls_each", "outside"} of a bench log's run.
+    """{"throughput", "mean", "p99", "types", "calls_each", "counts"} of a bench log's run.
 
-    `mean` is over all calls, `p99` the worst of the types'; both in microseconds. `outside` is
-    {"flushes", "commits", "cpu_s", "rss_mb"} where it was counted, else None.
+    `mean` is over all calls, `p99` the worst of the types'; both in microseconds. `counts` are
+    those of tools/lab/counting.py, and empty if the log has none.
     """
     text = COLOURS.sub("", text)
     if "PARTIAL" in text or "ERRORS" in text:
@@ -89,10 +93,7 @@ def bench(text, calls_min=0):
     figures["calls_each"] = int(each[1]) if each else None
     if each and int(each[1]) < calls_min:
         raise LogError(f"{each[1]} calls each are too few; expected {calls_min} or more")
-    outside = OUTSIDE.search(run)
-    figures["outside"] = None if outside is None else {
-        "flushes": int(outside[1]), "commits": int(outside[2]), "cpu_s": float(outside[3]),
-        "rss_mb": float(outside[4])}
+    figures["counts"] = {name: int(count) for name, count in COUNT.findall(observed(run, "Counted") or "")}
     return figures
 
 

@@ -1,35 +1,36 @@
-"""Pictures of benchmark figures, drawn by gnuplot: three panels side by side, throughput, mean and 99th
+"""Pictures of benchmark figures, drawn by gnuplot: throughput across the page, and below it the mean and the 99th
 percentile of latency. gnuplot and not a Python library: one small package, and it does not matter which
 of a machine's Python interpreters runs this."""
 
 import os
-import shutil
 import subprocess
 
 COLOURS = ("#4477aa", "#ee6677", "#228833", "#ccbb44", "#66ccee", "#aa3377")
-PANELS = (("throughput", "operations a second", 1.0), ("mean", "mean latency, ms", 1e-3),
-          ("p99", "99th percentile, ms", 1e-3))
-HEAD = """set terminal pngcairo size 1260,400 font "DejaVu Sans,10" background "#ffffff"
+# Each with its left, right, bottom and top edge, as shares of the picture.
+PANELS = (("throughput", "throughput, 1,000 ops/s", 1e-3, (0.06, 0.99, 0.58, 0.93)),
+          ("mean", "mean latency, ms", 1e-3, (0.06, 0.49, 0.115, 0.40)),
+          ("p99", "p99 latency, ms", 1e-3, (0.56, 0.99, 0.115, 0.40)))
+HEAD = """set terminal pngcairo size 1800,960 font "DejaVu Sans,21" linewidth 2 background "#ffffff"
 set output "{output}"
 set border 3 linecolor "#555555"
 set tics nomirror
 set grid ytics linetype 1 linecolor "#dddddd"
 set yrange [0:*]
 set format y "%.10g"
-set key at graph 0.5,1.08 center center horizontal Left reverse samplen 1.5
-set multiplot layout 1,3 margins 0.06,0.985,0.14,0.83 spacing 0.065,0
+set key at screen 0.99,0.995 right top horizontal maxrows 1 Left reverse samplen 1.5
+set multiplot
 """
 BARS = """set style data histograms
 set style histogram clustered gap 1
-set style fill solid 0.9 border -1
+set style fill solid noborder
 set boxwidth 0.9
 set xtics scale 0
 """
 
 
-def is_installed():
-    """Whether there is a gnuplot."""
-    return shutil.which("gnuplot") is not None
+def series_name(template: str, value: str) -> str:
+    """Names a series, with a noun in the singular after a 1."""
+    return template.format(value.upper()).removesuffix("s" if value == "1" else "")
 
 
 def quoted(text):
@@ -43,23 +44,28 @@ def data_block(number, xs, series, figures, scale):
     for x in xs:
         values = [figures.get((x, one)) for one in series]
         shown = [f"{value * scale:.6g}" if value is not None else "NaN" for value in values]
-        lines.append(" ".join([x if x.isdecimal() else quoted(x), *shown]))
+        lines.append(" ".join([x if x.isdecimal() else quoted(x.upper()), *shown]))
     return "\n".join([*lines, "EOD"])
 
 
-def panel(number, title, plot, series):
-    """The commands for one panel."""
+def panel(number, plot, series, highest):
+    """The commands for one panel, whose axis gets at most five labels up to `highest`."""
+    _, title, _, (left, right, bottom, top) = PANELS[number]
+    step = next(step for power in range(-3, 9) for digit in (1, 2, 5) if 4 * (step := digit * 10 ** power) >= highest)
     parts = []
     for index, one in enumerate(series):
         colour = COLOURS[index % len(COLOURS)]
-        key = quoted(f"{plot['series_text']} {one}")
+        key = quoted(series_name(plot["series_text"], one))
         if plot["style"] == "bars":
             parts.append(f"$panel{number} using {index + 2}:xtic(1) title {key} linecolor rgb '{colour}'")
         else:
             parts.append(f"$panel{number} using 1:{index + 2} title {key} with linespoints linewidth 2 "
-                         f"pointtype 7 pointsize 0.9 linecolor rgb '{colour}'")
-    return (f"set title {quoted(title)} offset 0,1.3\nset xlabel {quoted(plot['x_text'])}\n"
-            f"plot {', '.join(parts)}\n")
+                         f"pointtype 7 pointsize 2 linecolor rgb '{colour}'")
+    return (f"set lmargin at screen {left}; set rmargin at screen {right}\n"
+            f"set bmargin at screen {bottom}; set tmargin at screen {top}\n"
+            f"set label 1 {quoted(title)} at graph 0,1 offset 0,1.1 font 'DejaVu Sans Bold,21'\n"
+            f"set ytics {step:g}\nset xlabel {quoted(plot['x_text'])} offset 0,0.5\n"
+            f"plot {', '.join(parts)}\nunset key\n")
 
 
 def script(plot, xs, series, results, output):
@@ -67,12 +73,14 @@ def script(plot, xs, series, results, output):
     series = [one for one in series if any(place[1] == one for place in results)]
     text = HEAD.format(output=output.replace('"', ""))
     blocks, panels = [], []
-    for number, (name, title, scale) in enumerate(PANELS):
+    for number, (name, _, scale, _) in enumerate(PANELS):
         figures = {place: result[name] for place, result in results.items()}
         blocks.append(data_block(number, xs, series, figures, scale))
-        panels.append(panel(number, title, plot, series))
+        panels.append(panel(number, plot, series, max(figures.values()) * scale))
     if plot["style"] == "bars":
-        text += BARS
+        text += BARS + f"set xrange [-0.6:{len(xs) - 0.4}]\n"
+    else:
+        text += f"set xtics ({', '.join(xs)})\nset xrange [0:{int(xs[-1]) + 1}]\n"
     return "\n".join(blocks) + "\n" + text + "".join(panels) + "unset multiplot\n"
 
 

@@ -4,6 +4,7 @@ the recipes run. A log is what says that a run is done, so that stopping in the 
 import contextlib
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -11,7 +12,6 @@ import time
 from lab import cluster as local, measured
 from lab.processes import running, wait_listening
 from lab.story import say
-import document
 import logs
 
 TOOLS = {"bench": "benchmark", "fuzz": "fuzz", "testcase": "testcases"}
@@ -29,16 +29,15 @@ def parameter(run, name):
 @contextlib.contextmanager
 def replicated(run):
     """Three managers and one partition of as many replicas as the run says."""
-    with measured.Measured(managers=3, partitions=1, rf=int(parameter(run, "server_rf"))) as cluster:
+    with local.Cluster(managers=3, partitions=1, rf=int(parameter(run, "server_rf"))) as cluster:
         yield cluster.manager_addrs, cluster
 
 
 @contextlib.contextmanager
 def partitioned(run):
     """A manager in memory, and as many servers as the run says, each for itself."""
-    with measured.Measured(managers=1, partitions=int(parameter(run, "nservers")), rf=1,
-                           manager_args=["--backer_path", "none"],
-                           protocol=local.MULTIPAXOS) as cluster:
+    with local.Cluster(managers=1, partitions=int(parameter(run, "nservers")), rf=1,
+                       manager_args=["--backer_path", "none"], protocol=local.MULTIPAXOS) as cluster:
         yield cluster.manager_addrs, cluster
 
 
@@ -133,18 +132,13 @@ def execute(command):
     return process.returncode
 
 
-def counts_of(cluster):
-    """Flushes, commits and processor time so far, or None."""
-    flushes = cluster.flushes() if cluster else None
-    return None if flushes is None else (flushes, cluster.commits(), cluster.cpu_s())
-
-
-def note_outside(path, before, cluster):
-    """Writes behind the log what was counted meanwhile."""
-    after = counts_of(cluster)
-    flushes, commits, cpu = (late - early for early, late in zip(before, after))
+def note_machine(path: str) -> None:
+    """Adds to a log that every node and client of its run was on this machine."""
+    facts = measured.machine()
+    cores = re.sub(r"^\d+", r"\g<0> cores", facts["processors"])
+    disk = f", {facts['disk'].split()[0]} file system" if "disk" in facts else ""
     with open(path, "a", encoding="utf-8") as file:
-        file.write(logs.outside_line(flushes, commits, cpu, cluster.rss_bytes()) + "\n")
+        file.write(f"Machine: {cores}, {facts['memory']} of memory{disk}, Linux {facts['kernel']}\n")
 
 
 def has_begun(run, directory) -> bool:
@@ -161,18 +155,16 @@ def make(run, service, directory):
         execute(command_of(run, None))
     else:
         with SERVICES[service](run) as (address, cluster):
-            before = counts_of(cluster) if run.kind == "bench" else None
             with contextlib.suppress(FileNotFoundError):
                 os.remove(path)
             with Crashes(cluster, lambda: has_begun(run, directory)) if run.is_crashing else contextlib.nullcontext():
-                status = execute(command_of(run, address))
-            if before and status == 0:
-                note_outside(path, before, cluster)
+                execute(command_of(run, address))
     try:
         run.read(directory)
     except logs.LogError as why:
         say(f"    this run cannot be used: {why}")
         return False
+    note_machine(path)
     return True
 
 
@@ -221,7 +213,6 @@ def make_all(spec, missing, directory):
     """All that are missing, with progress. How many are still missing."""
     failed = 0
     clock = read_clock(spec, directory)
-    document.write_facts(directory)
     for index, run in enumerate(missing):
         say(f"run {index + 1} of {len(missing)}, {clock.left(missing[index:])} left: {run.recipe}")
         began = time.monotonic()

@@ -5,7 +5,8 @@ sections beside it. Everything else in this folder knows no project by name.
     "title", "output"                     the report's first line; its file under report/
     "service"                             how a run's service is started (runner.py): "replicated",
                                           "partitioned" or "single"
-    "sections": [[heading, file], ...]    in order; what stands in the files is kept as it is, but for
+    "sections": [[heading, file, ...], ...]
+                                          in order; what stands in the files is kept as it is, but for
                                           lines that begin with @ (document.py)
     "runs": [{"name", "kind", ...}, ...]  kind: bench, fuzz or testcase; the parameters of its recipe
                                           without addresses either as "words" {parameter: values} (every
@@ -14,7 +15,8 @@ sections beside it. Everything else in this folder knows no project by name.
                                           each of the list takes (a benchmark's follow from its parameters)
     "plots": [{"name", "of", "x", "series", "style"}, ...]
                                           three panels (throughput, mean, p99) of a bench group, with a
-                                          parameter as x-axis and one as series; bars or lines
+                                          parameter as x-axis and one as series; bars or lines. "series_text"
+                                          names a series in a key, and "series_phrase" in a sentence
 """
 
 import itertools
@@ -137,14 +139,15 @@ class Results:
     """What the runs' logs say."""
 
     def __init__(self, spec, directory):
-        self.directory = directory
         self.found, self.missing = {}, []   # (kind, words): result; (run, why)
         self.newest = self.oldest = None    # when logs were written
         self.protocols = {}                 # the runs, by the name of their protocol or by None
+        self.made = []                      # (run, the text of its log) of those that were found
         for run in spec.runs:
             try:
                 self.found[run.kind, run.words] = run.read(directory)
-                self.protocols.setdefault(logs.protocol(run.log(directory)), []).append(run)
+                self.made.append((run, text := run.log(directory)))
+                self.protocols.setdefault(logs.protocol(text), []).append(run)
                 self._note_time(os.path.getmtime(os.path.join(directory, run.log_name)))
             except logs.LogError as why:
                 self.missing.append((run, str(why)))
@@ -152,10 +155,6 @@ class Results:
     def _note_time(self, written):
         self.oldest = min(self.oldest or written, written)
         self.newest = max(self.newest or written, written)
-
-    def observed(self, run: Run, what: str) -> str:
-        """The `Topology` or the `Crashes` of a run that was found."""
-        return logs.observed(run.log(self.directory), what) or "not recorded"
 
     def get(self, kind, words):
         """A run's result, or None."""
