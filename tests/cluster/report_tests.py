@@ -121,6 +121,7 @@ def test_report_of_all_logs_is_complete(place):
     require("writes a batch" not in text, "the appendix is there by default")
     _, text = report(place, "--no-plots", "--appendix")
     require("| A at rf 5 | 2.00 | 1.00 | 0.00 | 5.00 | 0.00 | 0.30 |" in text.partition("## Appendix")[2], text)
+    require(text.endswith("- `just p3::fuzz 5 yes MANAGERS`: s0.0 (leader), s0.1\n"), text)
 
 
 def in_columns(text):

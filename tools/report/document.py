@@ -10,7 +10,7 @@ A line that begins with @ in a text is replaced:
     @verdicts                what the fuzz runs came to
     @outcome NUMBER          what one testcase came to
     @topology                the nodes and machines of the runs, by their logs
-    @observed                the topology and the crashes of each run
+    @crashes                 all crashes that the runs observed
     @protocol                the protocol that the runs used, by their logs
     @comment NAME QUESTION   a place for people's own words (comments.py)
 
@@ -185,11 +185,9 @@ class Document:
             parts.append(table(["nodes, as the runs observed them", "runs"], rows))
         return "\n\n".join(parts) or "*No topology yet: no run was made.*"
 
-    def _insert_observed(self) -> str:
-        return table(["run", "topology", "crashes"], [
-            [f"`{run.kind} {' '.join(run.words)}`",
-             *(logs.observed(text, what) or "not recorded" for what in ("Topology", "Crashes"))]
-            for run, text in self.results.made])
+    def _insert_crashes(self) -> str:
+        return "\n".join(f"- `{run.recipe}`: {crashes}" for run, text in self.results.made
+                         if (crashes := logs.observed(text, "Crashes")) not in (None, "none")) or "*No log names one.*"
 
     def _insert_protocol(self):
         named = sorted(((name, runs) for name, runs in self.results.protocols.items() if name),
