@@ -11,7 +11,7 @@ from typing import Any
 Place = tuple[str, str]   # of a run in its plot: on the x-axis, and in which series
 ALIKE = 1.35              # throughputs within this factor count as the same: a run lasts only seconds
 CLEARLY = 1.15            # a figure has grown once it has grown by this factor
-SATURATED = 0.85          # a resource that works this share of the time is a limit
+SATURATED = 0.8           # a resource that works this share of the time is a limit
 
 
 class Uncounted(Exception):
@@ -78,7 +78,8 @@ def reads(runs: Runs) -> Answer:
         return Evidence(
             f"A lease covered {leased:.0%} of the {gets:,} reads {runs.name(most[1])}, and meanwhile the replicas "
             f"flushed their logs {flushes:,} times.",
-            "The leader holds a lease and answers from its own state, so a read involves no follower and no disk."
+            "The number of replicas hardly matters, because the leader holds a lease and answers from its own state, "
+            "without a follower or a flush."
             if leased >= 0.95 and flushes <= gets / 100 else None)
     return Answer(
         f"C only reads, and makes {runs.each(lambda one: format(runs.rate(('c', one)), ',.0f') + ' ops/s')}.",
@@ -172,15 +173,12 @@ def rise(runs: Runs) -> Answer:
                   "more clients raise the throughput, since their writes share batches", evidence)
 
 
-def limit_of(runs: Runs, place: Place) -> str | None:
-    """Names the resource that a run saturated."""
-    if runs.count(place, "busy_percent") >= 100 * SATURATED:
-        return "processor time"
-    if runs.per(place, "busiest_thread_us", "ms") >= 1000 * SATURATED:
-        return "one thread of a server"
-    if runs.per(place, "round_us", "ms") >= 1000 * SATURATED * runs.count(place, "partitions"):
-        return "the log (a round is always under way)"
-    return None
+def limits_of(runs: Runs, place: Place) -> list[str]:
+    """Names the resources that a run saturated."""
+    shares = {"processor time": runs.count(place, "busy_percent") / 100,
+              "one thread of a server": runs.per(place, "busiest_thread_us", "ms") / 1000,
+              "the log": runs.per(place, "round_us", "ms") / 1000 / runs.count(place, "partitions")}
+    return [name for name, share in shares.items() if share >= SATURATED]
 
 
 def limit(runs: Runs) -> Answer:
@@ -190,22 +188,26 @@ def limit(runs: Runs) -> Answer:
     slowed = dataclasses.replace(runs, series=[one for one in runs.series if factors[one] * CLEARLY <= more])
 
     def evidence() -> Evidence:
-        limits = {one: limit_of(runs, (many, one)) for one in slowed.series}
+        limits = {one: limits_of(runs, (many, one)) for one in slowed.series}
         last = many, (slowed.series or runs.series)[-1]
         busy = runs.each(lambda one: f"{runs.count((many, one), 'busy_percent')}% busy")
         means = [runs.results[x, last[1]]["mean"] / 1000 for x in (some, many)]
         figures = (
             f"With {many} clients, the {runs.count(last, 'cores')} cores of the clients' machine were {busy}. "
             f"The clients and their driver used {runs.per(last, 'client_cpu_ms', 'ms'):.1f} cores "
-            f"{runs.name(last[1])}, and the servers {runs.per(last, 'server_cpu_ms', 'ms'):.1f}. The busiest server "
-            f"thread worked {runs.per(last, 'busiest_thread_us', 'ms') / 1000:.0%} of that run, and the mean latency "
-            f"went from {means[0]:.2f} to {means[1]:.2f} ms.")
+            f"{runs.name(last[1])}, and the servers {runs.per(last, 'server_cpu_ms', 'ms'):.1f}. In that run the "
+            f"busiest server thread worked {runs.per(last, 'busiest_thread_us', 'ms') / 1000:.0%} of the time, "
+            f"the log's rounds added up to {runs.per(last, 'round_us', 'ms') / 1000:.0%}, and the mean latency was "
+            f"{means[1]:.2f} ms, against {means[0]:.2f} ms with {some} clients.")
         if not limits:
             return Evidence(figures, "So the rise has not ended within these runs.")
-        is_common = slowed.series == runs.series and len(set(limits.values())) == 1
-        named = limits[last[1]] if is_common else slowed.each(lambda one: f"{limits[one]}")
-        return Evidence(figures, f"The limit is {named}, so further clients make each call wait longer."
-                        if all(limits.values()) else None)
+        if not all(limits.values()):
+            return Evidence(figures, None)
+        where = {name: [runs.name(one) for one in limits if name in limits[one]]
+                 for names in limits.values() for name in names}
+        named = " and ".join(name if len(among) == len(runs.series) else f"({listed(among)}) {name}"
+                             for name, among in where.items())
+        return Evidence(figures, f"The limit is {named}, so further clients make each call wait longer.")
     return Answer(f"From {some} to {many} clients, a factor of {more:.1f}, throughput changes by a factor of "
                   f"{runs.each(lambda one: f'{factors[one]:.1f}')}.", True,
                   "the rise slows down only once the processors, one thread or the log are always busy", evidence)
