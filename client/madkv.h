@@ -392,7 +392,14 @@ struct madkv_tx *madkv_tx_open(int64_t timeout_ms);
 /* *tx becomes NULL; NULL is ignored. */
 void madkv_tx_close(struct madkv_tx **tx);
 enum madkv_tx_status madkv_tx_begin(struct madkv_tx *tx);
+/* Once for each run. After MADKV_TX_NOT_HELD it may be called again, with other guards of madkv_tx_require. */
 enum madkv_tx_status madkv_tx_commit(struct madkv_tx *tx);
+/* Lets transactions share one commit. It copies the reads and writes of the other's run into tx, but not its guards of
+ * madkv_tx_require. If the commit of tx fails for certain, each may still commit by itself. It fails at servers that
+ * cannot take its size yet, as madkv_start_optional_check does.
+ * MADKV_TX_INVALID: tx is unchanged, and the other needs its own commit. It has read a range or a contended key, or it uses
+ * a key that tx writes, unless both only add to it; or the two pass a limit. */
+enum madkv_tx_status madkv_tx_merge(struct madkv_tx *tx, const struct madkv_tx *other);
 enum madkv_tx_status madkv_tx_end(struct madkv_tx *tx);
 enum madkv_tx_status madkv_tx_resume(struct madkv_tx *tx, const void *answer, size_t size);
 /* The address stays the same. The contents are good until the next call with tx. */

@@ -14,6 +14,7 @@ struct madkv_tx {
     struct tx *core;
     struct madkv *kv;                   /* makes its calls; NULL: the program does */
     bool is_in_function;                /* of madkv_transact */
+    bool is_merged;                     /* its run has the writes of others */
     enum madkv_tx_status error;         /* the first one; without kv only the lack of memory */
     char problem[HANDLE_PROBLEM_BYTES]; /* with kv: of that error, as the handle had it ... */
     enum client_reason reason;          /* ... likewise */
@@ -54,6 +55,7 @@ static void show_call(struct madkv_tx *tx, const struct tx_step *step)
     wire_write_uint(&tx->request, step->call.op);
     wire_write_uint(&tx->request, (uint64_t)step->call.timeout);
     wire_write_uint(&tx->request, step->call.may_wait);
+    wire_write_uint(&tx->request, tx->is_merged && check != NULL && wire_check_needs_ranges(check));
     wire_write_bin(&tx->request, step->call.key);
     wire_write_bin(&tx->request, step->call.value);
     tx->state.request = handle_bytes(wire_writer_span(&tx->request));
@@ -70,6 +72,7 @@ enum madkv_outcome madkv_start_request(struct madkv *kv, const void *request, si
     struct client_call made = {.op = (enum wire_kv_op)wire_read_uint(&in, WIRE_KV_OPS - 1)};
     made.timeout = (wire_time)wire_read_uint(&in, UINT32_MAX);
     made.may_wait = wire_read_uint(&in, 1) != 0;
+    made.is_optional = wire_read_uint(&in, 1) != 0;
     made.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     made.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
     made.is_advice = made.unordered = made.timeout != 0;
@@ -309,7 +312,20 @@ enum madkv_tx_status madkv_tx_begin(struct madkv_tx *tx)
     if (tx->is_in_function)
         return refuse_in_function(tx);
     tx_table_cut(&tx->results, 0);
+    tx->is_merged = false;
     return conclude(tx, tx_begin(tx->core, client_clock()));
+}
+
+enum madkv_tx_status madkv_tx_merge(struct madkv_tx *tx, const struct madkv_tx *other)
+{
+    TX_ENTER(tx);
+    if (tx->is_in_function || other->is_in_function)
+        return refuse_in_function(tx);
+    if (other->error != MADKV_TX_OK) /* it may lack a write */
+        return fail(tx, MADKV_TX_INVALID, "the other transaction has failed", CLIENT_REASON_NONE);
+    const enum tx_status status = tx_merge(tx->core, other->core);
+    tx->is_merged |= status == TX_OK;
+    return conclude_write(tx, status);
 }
 
 enum madkv_tx_status madkv_tx_commit(struct madkv_tx *tx)

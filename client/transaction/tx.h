@@ -78,6 +78,10 @@ enum tx_status tx_scan(struct tx *self, const struct wire_range *range);
 enum tx_status tx_write(struct tx *self, const struct wire_effect *effect);
 /* Replaces the run's conditions, which must hold at its commit. It is never pending. */
 enum tx_status tx_require(struct tx *self, const struct wire_guard *guards, size_t count);
+/* Adds the reads and writes of the other's run, as if its function ran next, but not its conditions.
+ * It is never pending, and TX_INVALID changes nothing. */
+enum tx_status tx_merge(struct tx *self, const struct tx *other);
+/* Once for each run, and again after TX_NOT_HELD. */
 enum tx_status tx_commit(struct tx *self, wire_time now);
 /* Gives up its turns. Without this, others wait a moment longer. Its steps need no answers. */
 enum tx_status tx_end(struct tx *self);

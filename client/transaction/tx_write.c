@@ -96,6 +96,46 @@ enum tx_status tx_write(struct tx *self, const struct wire_effect *effect)
     return TX_OK;
 }
 
+/* --- several transactions in one commit ------------------------------------------------------- */
+
+/* Of two writes to one key only sums are merged: another write could hide an error of the first. */
+static bool can_follow(const struct tx_run *run, const struct tx_run *next)
+{
+    int64_t sum;
+    TX_EACH (read, &next->reads)
+        if (tx_table_find(&run->writes, buf_span(read->name), false) != NULL)
+            return false;
+    TX_EACH (write, &next->writes) {
+        const struct tx_entry *last = tx_table_find(&run->writes, buf_span(write->name), false);
+        if (last != NULL && (last->kind != WIRE_EFFECT_ADD || write->kind != WIRE_EFFECT_ADD ||
+                             __builtin_add_overflow(last->amount, write->amount, &sum)))
+            return false;
+    }
+    return run->writes.count + next->writes.count <= WIRE_CHECK_KEYS_MAX;
+}
+
+enum tx_status tx_merge(struct tx *self, const struct tx *other)
+{
+    const struct tx_run *next = &other->run;
+    if (self == other || self->run.has_conflict || self->run.is_committing || next->has_conflict ||
+        next->is_committing || next->ranges.count > 0 || next->contended.count > 0 ||
+        !can_follow(&self->run, next) || tx_need_guards(self, next->reads.count) != TX_OK)
+        return tx_fail(self, TX_INVALID, "the two transactions need a commit each");
+    TX_EACH (read, &next->reads) {
+        struct tx_entry *copy = tx_table_append(&self->run.reads, buf_span(read->name), false);
+        copy->version = read->version;
+        if (read->value != NULL)
+            tx_entry_set(copy, buf_span(read->value));
+    }
+    TX_EACH (write, &next->writes) {
+        const enum tx_status status = tx_write(
+            self, &(struct wire_effect){(enum wire_effect_kind)write->kind, buf_span(write->name),
+                                        buf_span(write->value), write->amount, write->life});
+        assert(status == TX_OK);
+    }
+    return TX_OK;
+}
+
 /* --- a commit with writes --------------------------------------------------------------------- */
 
 static enum tx_status send_writes(struct tx *self);
@@ -121,6 +161,8 @@ static enum tx_status hear_commit(struct tx *self, struct span answer)
         return tx_bad_answer(self);
     if (checked.outcome == WIRE_CHECK_HELD)
         return TX_OK;
+    if (checked.outcome == WIRE_CHECK_NOT_HELD && checked.which < self->sent_conditions)
+        self->run.is_committing = false; /* the caller may try again with other conditions */
     if (checked.outcome == WIRE_CHECK_NOT_HELD)
         return checked.which < first_guess ? tx_blame(self, checked.which)
                                            : guess_again(self, checked.items, first_guess);

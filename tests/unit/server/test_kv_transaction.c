@@ -453,6 +453,54 @@ TEST_LOOP(test_condition_of_a_reader_holds_at_its_moment_and_at_its_end, 0, 3)
     tx_free(tx);
 }
 
+TEST(test_commit_may_be_repeated_only_after_a_failed_condition)
+{
+    struct wire_guard own = {WIRE_GUARD_VALUE, span_text("lock"), 0, span_text("old")};
+    struct tx *tx = begin(false);
+    put("lock", "new");
+    tx_write(tx, &(struct wire_effect){WIRE_EFFECT_ADD, span_text("sum"), .amount = 1});
+    tx_require(tx, &own, 1);
+    ck_assert_int_eq(complete(tx, tx_commit(tx, now)), TX_NOT_HELD);
+    own.value = span_text("new");
+    tx_require(tx, &own, 1);
+    ck_assert_int_eq(complete(tx, tx_commit(tx, now)), TX_OK);
+    ck_assert_int_eq(tx_commit(tx, now), TX_INVALID);
+    tx_free(tx);
+}
+
+/* It reads one key, and adds to another one. */
+static struct tx *begin_adding(const char *read, const char *written, int64_t amount)
+{
+    struct tx *tx = begin(false);
+    get(tx, read);
+    tx_write(tx, &(struct wire_effect){WIRE_EFFECT_ADD, span_text(written), .amount = amount});
+    return tx;
+}
+
+/* The second round changes what a merged transaction has read. */
+TEST_LOOP(test_merged_transactions_commit_as_if_one_ran_after_the_other, 0, 2)
+{
+    put("b", "1");
+    struct tx *all[] = {begin_adding("a", "sum", 1),         begin_adding("b", "sum", 2),
+                        begin_adding("sum", "c", 1),         begin_adding("a", "d", 1),
+                        begin_adding("a", "sum", INT64_MAX), begin_adding("a", "e", 1)};
+    tx_write(all[3], &(struct wire_effect){.kind = WIRE_EFFECT_DELETE, .key = span_text("sum")});
+    found(all[5],
+          tx_scan(all[5], &(struct wire_range){.bounds = {span_text("x"), span_text("y")}}));
+    for (size_t i = 1; i < 6; i++) {
+        ck_assert_int_eq(tx_merge(all[0], all[i]), i == 1 ? TX_OK : TX_INVALID);
+        tx_free(all[i]);
+    }
+    if (_i == 1)
+        put("b", "1");
+    ck_assert_int_eq(complete(all[0], tx_commit(all[0], now)), _i == 0 ? TX_OK : TX_CONFLICT);
+    tx_free(all[0]);
+    struct tx *reader = begin(false);
+    const struct wire_range rest = {.bounds = {span_text("c"), span_text("z")}};
+    ck_assert_str_eq(found(reader, tx_scan(reader, &rest)), _i == 0 ? "sum=3 " : "");
+    tx_free(reader);
+}
+
 /* The part's home is not in the snapshot, so only a part from after the mark is surely hidden. */
 TEST(test_snapshot_passes_a_later_lock_and_waits_for_an_earlier_one)
 {
