@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Coroutine, Sequence
 from typing import Any
 
 from ._clock import PATIENCE_MS, now, wait_for
@@ -88,6 +88,10 @@ class Blocking(Transport):
     def post(self, requests: Sequence[Request]) -> None:
         """It waits for them, so that it needs no thread."""
         finish(self.run(requests, None))
+
+    def detach(self, work: Coroutine[Any, Any, None]) -> None:
+        """Nothing cancels a thread, so the caller does the work."""
+        finish(work)
 
     async def pause(self, seconds: float) -> None:
         time.sleep(seconds)

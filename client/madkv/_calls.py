@@ -1,13 +1,14 @@
 """The calls that Client and AsyncClient share. Client describes them."""
 
+import contextlib
 import functools
 import itertools
 from collections.abc import Iterator
 
 from ._arguments import (CALLS_MAX, CHECK_MAX, EVER, TRANSACTION_MAX, VALUE_BYTES_MAX, Seconds, Ttl, counter_ttl_ms,
                          to_timeout, ttl_ms)
-from ._check import Check
-from ._clock import end_after
+from ._check import Check, in_queue_order
+from ._clock import end_after, now
 from ._range import Pair, Range
 from ._results import Action, Checked, End, Error, Invalid, Outcome, Result
 from ._session import Request
@@ -30,6 +31,10 @@ class Calls:
         other = Calls(self.transport, timeout)
         return other if self.end is None or (other.end is not None and other.end < self.end) else self
 
+    def end_of_retries(self) -> float:
+        """For work that begins now, and may need several calls."""
+        return end_after(self.transport.service.settings.timeout or None) if self.end is None else self.end
+
     async def call(self, request: Request) -> Result:
         (result,) = await self.transport.run([request], self.end)
         if result.error is not None:
@@ -37,9 +42,26 @@ class Calls:
         return result
 
     async def check(self, check: Check, is_optional: bool = False) -> Checked:
+        if getattr(check, "_leases", None):  # Request refuses anything but a Check
+            return await self._check_under_leases(check)
         checked = (await self.call(Request.of_check(check, is_optional))).checked
         assert checked is not None
         return checked
+
+    async def _check_under_leases(self, check: Check) -> Checked:
+        """Sends the check again if it has failed only because a lease has changed its own key meanwhile."""
+        # pylint: disable=protected-access
+        leases, end = check._current_leases(), self.end_of_retries()
+        while True:
+            async with contextlib.AsyncExitStack() as queues:
+                for lease in in_queue_order(leases.values()):
+                    await queues.enter_async_context(lease._queued(self.transport, set(), end))
+                checked = await self.check(sent := check._updated(leases))
+            if checked.end != End.NOT_HELD or checked.which not in leases or now() >= end:
+                return checked
+            is_outdated = await leases[checked.which]._is_outdated(self.transport, sent.guards[checked.which], end)
+            if not is_outdated or check._updated(leases).guards == sent.guards:
+                return checked
 
     async def scan(self, wanted: Range) -> list[Pair]:
         if not wanted.first or not wanted.last:

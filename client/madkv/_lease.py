@@ -4,17 +4,23 @@ import collections
 import contextlib
 import math
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
 
 from ._arguments import Seconds, to_key, to_value
-from ._check import Check, Fence
-from ._clock import end_after
+from ._check import Fence, Guard, GuardKind
+from ._clock import end_after, now
+from ._commits import NO_ANSWER, STALL_SECONDS, Commit, Group, Queue
 from ._holding import Holder, end_of_release, ends_block
 from ._library import RawLeasing
 from ._renewer import LeasedKey, State, Value
 from ._results import Error, LeaseLost, Outcome
+from ._transaction import Core
 from ._transport import Transport, finish
+
+
+class _Alone(Exception):
+    """No group has committed the transaction, or will."""
 
 
 class _LeaseState(Holder, Fence):
@@ -24,6 +30,8 @@ class _LeaseState(Holder, Fence):
         super().__init__(transport, ttl, on_lost)
         self._holding = self._new_holding()
         self._given_up: collections.deque[bytes] = collections.deque(maxlen=512)  # by the latest transactions
+        self._queue = Queue()
+        self._revision = object()
 
     @property
     def lost(self) -> bool:
@@ -36,18 +44,96 @@ class _LeaseState(Holder, Fence):
         if self.lost:
             raise LeaseLost(f"lost a key of the lease: {self._why_lost(self._holding)}", outcome)
 
-    def _guard(self, check: Check) -> Check:
-        """A successor may give a key the same value, so the versions have to tell."""
+    def _guards(self, is_read: bool = False) -> list[Guard]:
+        """A successor may give a key the same value, so the versions have to tell. A read does not queue, so it leaves
+        out the keys that commits are about to give up."""
         keys = {name: key for name, key in list(self._holding.keys.items()) if key.is_wanted and key.written}
         if not keys:
             raise ValueError("given a lease without keys, expected one with a key that the service can check")
-        for name, key in keys.items():
-            check.has_version(name, key.view.version)
-        return check
+        for commit in list(self._queue.commits) if is_read else ():
+            for name in commit.gives_up:
+                keys.pop(name, None)
+        kind = GuardKind.HAS_VERSION
+        return [(kind, name, key.view.version, b"") for name, key in keys.items()]
 
     def _judge_fence(self, has_failed: bool) -> None:
-        """A guard also fails beside the lease's own `put`. So the transaction runs again, until the lease knows."""
+        """A failed guard alone proves no loss. So the transaction goes on, until the lease knows."""
         self._require_held(Outcome.FAILED)
+
+    def _can_wake(self, transport: object) -> bool:
+        """Another client's call may run in another thread or event loop."""
+        return transport is self._transport and self._transport.can_wait()
+
+    async def _wait_in_queue(self, commit: Commit, end: float, is_over: Callable[[], bool] = bool) -> None:
+        def may_go_on() -> bool:
+            return self._queue.may_run(commit) or is_over()
+
+        while not may_go_on() and now() < end:
+            if now() >= self._queue.stalls_at or self._holding.renewer.is_closed:
+                self._queue.let_all_run()
+            await self._transport.wait(self._holding.renewer, commit.waiters, may_go_on,
+                                       min(end, self._queue.stalls_at))
+
+    @contextlib.asynccontextmanager
+    async def _queued(self, _transport: object, _deleted: set[bytes], _end: float) -> AsyncIterator[None]:
+        if not self._can_wake(_transport):
+            yield
+            return
+        commit = Commit(list(filter(self._find, _deleted)))
+        try:
+            self._queue.add(commit)
+            await self._wait_in_queue(commit, _end)
+            yield
+        finally:
+            self._queue.remove(commit)
+
+    async def _commit_in_group(self, _core: Core, _deleted: set[bytes]) -> bool:
+        """A transaction with a timeout of its own stays alone: the group's call might outlast that."""
+        if not self._queue.commits or _core.calls.end is not None or not self._can_wake(_core.calls.transport):
+            return False
+        if not (gives_up := list(filter(self._find, _deleted))):
+            return False
+        group = None
+        try:
+            with self._giving_up(_deleted):
+                if (group := self._queue.join(_core, gives_up)) is None:
+                    raise _Alone()
+                await self._wait_for_group(group, _core.deadline)
+            return True
+        except _Alone:
+            return False
+        finally:
+            if group is not None and group.leave():
+                self._queue.remove(group)
+
+    async def _wait_for_group(self, group: Group, end: float) -> None:
+        def has_ended() -> bool:
+            return group.result is not None
+
+        await self._wait_in_queue(group, end, has_ended)
+        group.send(self)
+        await self._transport.wait(self._holding.renewer, group.waiters, has_ended)
+        if group.result is None:
+            raise Error(NO_ANSWER, Outcome.UNKNOWN)
+        if isinstance(group.result, Error):
+            raise Error(str(group.result), group.result.outcome, group.result.timed_out)
+        if not group.result:
+            raise _Alone()
+
+    async def _is_outdated(self, _transport: object, _guard: Guard, _end: float) -> bool:
+        """The failure may come before the answer to the lease's own write, so it waits for that."""
+        _, name, version, _ = _guard
+        if (found := self._holding.keys.get(name)) is None:
+            return True
+        key: LeasedKey = found
+
+        def has_changed() -> bool:
+            return not key.is_wanted or key.view.version != version
+
+        if self._can_wake(_transport):
+            await self._wait(self._holding, lambda: has_changed() or key.written is key.value and not key.leaving,
+                             min(_end, now() + STALL_SECONDS))
+        return has_changed()
 
     @contextlib.contextmanager
     def _giving_up(self, _deleted: set[bytes]) -> Iterator[None]:
@@ -64,7 +150,7 @@ class _LeaseState(Holder, Fence):
             yield
             for name, key, _ in leaving:
                 self._given_up.append(name)
-                key.is_wanted = False
+                key.is_wanted, self._revision = False, object()
                 self._forget(name, key)
         finally:
             for _, key, until in leaving:
@@ -102,7 +188,7 @@ class _LeaseState(Holder, Fence):
     async def _put(self, name: bytes, value: bytes) -> None:
         self._require_held(Outcome.FAILED)
         key = self._holding.keys[name] = self._find(name) or self._new_key(name, value)
-        key.value = Value(value)
+        key.value, self._revision = Value(value), object()
         await self._write(key)
 
     async def _create(self, name: bytes, value: bytes) -> bool:
@@ -130,7 +216,7 @@ class _LeaseState(Holder, Fence):
         if name not in self._holding.keys:
             return False
         key = self._holding.keys[name]
-        key.is_wanted = False
+        key.is_wanted, self._revision = False, object()
         self._holding.update(key)
         await self._wait(self._holding, lambda: key.state >= State.RELEASED)
         self._forget(name, key)

@@ -183,6 +183,7 @@ def _load() -> ctypes.CDLL:
             ("tx_state", pointer(RawTxState), [handle]),
             ("tx_begin", ctypes.c_int, [handle]),
             ("tx_commit", ctypes.c_int, [handle]),
+            ("tx_merge", ctypes.c_int, [handle, handle]),
             ("tx_end", ctypes.c_int, [handle]),
             ("tx_resume", ctypes.c_int, [handle, ctypes.c_char_p, size]),
             ("tx_get_many", ctypes.c_int, [handle, pointer(RawKey), size, pointer(RawPage)]),

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
 from ._arguments import SECONDS_MAX, Seconds, to_bytes, to_key, to_seconds
-from ._check import Check, Fence
+from ._check import Fence, Guard, GuardKind
 from ._clock import end_after
 from ._holding import LEAVE_SECONDS, Holder, end_of_release, ends_block
 from ._library import RawLeasing
@@ -73,8 +73,8 @@ class _LockState(Holder, Fence):
         """The value that the lock's key has while this holder has the lock."""
         return (self._last_held().keys[self.name].written or Value(b"")).data
 
-    def _guard(self, check: Check) -> Check:
-        return check.has_value(self.name, self.holder)
+    def _guards(self, is_read: bool = False) -> list[Guard]:
+        return [(GuardKind.HAS_VALUE, self.name, 0, self.holder)]
 
     def _judge_fence(self, has_failed: bool) -> None:
         if has_failed:

@@ -3,11 +3,12 @@
 import asyncio
 import functools
 import math
-from collections.abc import Sequence
+from collections.abc import Coroutine, Sequence
+from typing import Any
 
 from ._results import Result
 from ._session import Request
-from ._shared import LoopDriver, Shared
+from ._shared import Job, LoopDriver, Shared
 from ._transport import Sleeper, Transport
 from ._watcher import Feed, Watcher
 
@@ -57,6 +58,9 @@ class Looped(Transport):
                 if timer is not None:
                     timer.cancel()
         return wake, sleep
+
+    def detach(self, work: Coroutine[Any, Any, None]) -> Job | None:
+        return asyncio.create_task(work).cancel
 
     async def pause(self, seconds: float) -> None:
         await asyncio.sleep(seconds)

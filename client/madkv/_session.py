@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 
 from ._arguments import require_function, to_bytes, wrong_type
-from ._check import Check, Effect
+from ._check import Check, Effect, Guard
 from ._clock import now
 from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawLeaseView, RawNotice,
                        RawOptions, RawResult, RawTxState)
@@ -191,9 +191,9 @@ def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, by
     return keep
 
 
-def raw_guards(check: Check) -> "ctypes.Array[RawGuard]":
-    return (RawGuard * len(check.guards))(
-        *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in check.guards])
+def raw_guards(guards: list[Guard]) -> "ctypes.Array[RawGuard]":
+    return (RawGuard * len(guards))(
+        *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in guards])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -220,7 +220,7 @@ class Request:
     def of_check(check: Check, is_optional: bool = False) -> "Request":
         if not isinstance(check, Check):
             raise wrong_type(check, "a madkv.Check")
-        guards = raw_guards(check)
+        guards = raw_guards(check.guards)
         effects = (RawEffect * len(check.effects))(
             *[RawEffect(kind, key, len(key), value, len(value), amount, life)
               for kind, key, value, amount, life in check.effects])

@@ -11,8 +11,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from ._arguments import (KEEP_TTL, Seconds, T, Ttl, counter_ttl_ms, of_64_bits, require_function, to_key, to_keys,
                          to_value, ttl_ms)
 from ._calls import Calls
-from ._check import Check, Fence
-from ._clock import end_after, now
+from ._check import Fence, Guard, in_queue_order, to_fence
+from ._clock import now
 from ._library import LIBRARY, RawBytes, RawKey, RawPage
 from ._range import Pair, Range
 from ._results import Error, Invalid, OutOfRange, Outcome
@@ -24,7 +24,11 @@ class _Conflict(Exception):
     """Ends a transaction's function early: a key or range that it read has changed."""
 
 
-class _Status(enum.IntEnum):
+class _NotHeld(Exception):
+    """A condition has failed. The arguments are its lock or lease, and its guard."""
+
+
+class Status(enum.IntEnum):
     """enum madkv_tx_status"""
 
     OK = 0
@@ -39,14 +43,14 @@ class _Status(enum.IntEnum):
     HUNG_UP = 10
 
 
-class _Core:
+class Core:
     """A transaction of the library, over all runs."""
 
     handle = None
 
     def __init__(self, calls: Calls) -> None:
-        end = end_after(calls.transport.service.settings.timeout or None) if calls.end is None else calls.end
-        timeout_ms = 0 if end == math.inf else max(1, math.floor((end - now()) * 1000))
+        self.deadline = calls.end_of_retries()
+        timeout_ms = 0 if self.deadline == math.inf else max(1, math.floor((self.deadline - now()) * 1000))
         self.calls = calls
         self.handle = ctypes.c_void_p(LIBRARY.madkv_tx_open(timeout_ms))
         if not self.handle:
@@ -74,7 +78,7 @@ class _Core:
     def end(self) -> None:
         """Gives up its turns. That is only advice, so an error must not hide the transaction's outcome."""
         status, requests = LIBRARY.madkv_tx_end(self.handle), []
-        while status == _Status.PENDING:
+        while status == Status.PENDING:
             requests.append(Request.of_step(self.state))
             status = LIBRARY.madkv_tx_resume(self.handle, None, 0)
         if requests:
@@ -83,30 +87,30 @@ class _Core:
 
     def error(self, status: int) -> Exception:
         problem = self.state.problem.decode()
-        if status == _Status.NO_NUMBER:
+        if status == Status.NO_NUMBER:
             return Invalid(f"the value of {self.state.key.copy()!r} or its sum is no whole number of 64 bits: "
                            "nothing was changed", Outcome.FAILED)
-        if status == _Status.INVALID:
+        if status == Status.INVALID:
             return Invalid(problem, Outcome.INVALID)
-        if status == _Status.OUT_OF_RANGE:
+        if status == Status.OUT_OF_RANGE:
             return OutOfRange(problem)
-        if status == _Status.HUNG_UP:
+        if status == Status.HUNG_UP:
             return MemoryError(problem)
-        return Error(problem, Outcome.UNKNOWN if status == _Status.UNKNOWN else Outcome.FAILED,
-                     timed_out=status == _Status.TIMEOUT)
+        return Error(problem, Outcome.UNKNOWN if status == Status.UNKNOWN else Outcome.FAILED,
+                     timed_out=status == Status.TIMEOUT)
 
 
 class Attempt:
     """One run of a transaction's function."""
     # pylint: disable=protected-access
 
-    def __init__(self, core: _Core) -> None:
+    def __init__(self, core: Core) -> None:
         self.has_conflict = False
         self.has_ended = False
         self._core = core
         self._reading = asyncio.Lock()  # the library has one read under way at a time
         self._locks: list[Fence] = []
-        self._guarded: list[Fence] = []  # for each condition that the library has
+        self._guarded: list[tuple[Fence, Guard]] = []  # the conditions that the library has
         self._deleted: set[bytes] = set()
 
     def _require_running(self) -> None:
@@ -116,41 +120,53 @@ class Attempt:
             raise _Conflict()
 
     def _require_ok(self, status: int) -> None:
-        if status == _Status.NOT_HELD:
-            self._guarded[self._core.state.which]._judge_fence(has_failed=True)
-        if status in (_Status.CONFLICT, _Status.NOT_HELD):
+        if status == Status.CONFLICT:
             self.has_conflict = True
             raise _Conflict()
-        if status != _Status.OK:
+        if status != Status.OK:
             raise self._core.error(status)
 
     async def _complete(self, status: int, timeout: Seconds | None = None) -> None:
+        """Raises _NotHeld if a condition has failed."""
         had_ended = self.has_ended
-        while status == _Status.PENDING:
+        while status == Status.PENDING:
             answer = await self._core.step(self._core.calls.within(timeout))
             if not had_ended:  # a task may outlive the function, and must not disturb the next run
                 self._require_running()
             status = LIBRARY.madkv_tx_resume(self._core.handle, answer, len(answer))
+        if status == Status.NOT_HELD:
+            raise _NotHeld(*self._guarded[self._core.state.which])
         self._require_ok(status)
+
+    async def _judge(self, failed: _NotHeld) -> None:
+        """Returns if the call may be repeated with new conditions. It carries the guards of the reads again."""
+        lock, guard = failed.args
+        is_outdated = await lock._is_outdated(self._core.calls.transport, guard, self._core.deadline)
+        lock._judge_fence(has_failed=True)
+        if not is_outdated or now() >= self._core.deadline:
+            self._require_ok(Status.CONFLICT)
 
     def _set_conditions(self, locks: list[Fence]) -> None:
         """A lease's guards change with its own writes, so each call asks for them again."""
         if not locks:
             return
-        check = Check()
-        guarded: list[Fence] = []
-        for lock in locks:
-            guarded += [lock] * (len(check.holds(lock).guards) - len(guarded))
+        guarded = [(lock, guard) for lock in locks for guard in lock._guards(is_read=not self.has_ended)]
         if not self._reading.locked() or locks is self._locks:  # a pending read names the conditions that it sent
-            self._require_ok(LIBRARY.madkv_tx_require(self._core.handle, raw_guards(check), len(guarded)))
+            raw = raw_guards([guard for _, guard in guarded])
+            self._require_ok(LIBRARY.madkv_tx_require(self._core.handle, raw, len(raw)))
             self._guarded = guarded
         self._locks = locks
 
     async def _read(self, timeout: Seconds | None, function: Callable[..., int], *arguments: object) -> list[Pair]:
         async with self._reading:
-            self._require_running()
-            self._set_conditions(self._locks)
-            await self._complete(function(self._core.handle, *arguments, RawPage()), timeout)
+            while True:
+                self._require_running()
+                self._set_conditions(self._locks)
+                try:
+                    await self._complete(function(self._core.handle, *arguments, RawPage()), timeout)
+                    break
+                except _NotHeld as failed:
+                    await self._judge(failed)
             pairs, page, key, value = [], self._core.state.pairs, RawBytes(), RawBytes()
             while LIBRARY.madkv_page_next(page, key, value):
                 pairs.append((key.copy(), value.copy()))
@@ -178,7 +194,7 @@ class Attempt:
 
     def require(self, lock: Fence) -> None:
         self._require_running()
-        Check().holds(lock)  # refuses anything else
+        to_fence(lock)._guards()  # refuses one that has no keys
         lock._judge_fence(has_failed=False)
         self._set_conditions([*self._locks, lock])
 
@@ -186,11 +202,25 @@ class Attempt:
         async with self._reading:
             self._require_running()
             self.has_ended = True
+            if len(self._locks) == 1 and await self._locks[0]._commit_in_group(self._core, self._deleted):
+                return
+            while True:
+                try:
+                    return await self._send_commit()
+                except _NotHeld as failed:
+                    await self._judge(failed)
+
+    async def _send_commit(self) -> None:
+        if not self._locks:
+            return await self._complete(LIBRARY.madkv_tx_commit(self._core.handle))
+        async with contextlib.AsyncExitStack() as fences:
+            for lock in in_queue_order(self._locks):
+                await fences.enter_async_context(
+                    lock._queued(self._core.calls.transport, self._deleted, self._core.deadline))
             self._set_conditions(self._locks)
-            with contextlib.ExitStack() as fences:
-                for lock in self._locks:
-                    fences.enter_context(lock._giving_up(self._deleted))
-                await self._complete(LIBRARY.madkv_tx_commit(self._core.handle))
+            for lock in self._locks:
+                fences.enter_context(lock._giving_up(self._deleted))
+            await self._complete(LIBRARY.madkv_tx_commit(self._core.handle))
 
 
 def require_transaction(function: Callable[..., object]) -> None:
@@ -201,7 +231,7 @@ def require_transaction(function: Callable[..., object]) -> None:
 
 async def transact(calls: Calls, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
     """Only a conflict leads to another attempt, and then nothing was written."""
-    core = _Core(calls)
+    core = Core(calls)
     try:
         while True:
             state = Attempt(core)

@@ -151,6 +151,10 @@ class Transport(abc.ABC):
         """Makes up to CALLS_MAX calls side by side. end: as of Session.limit."""
 
     @abc.abstractmethod
+    def detach(self, work: Coroutine[Any, Any, None]) -> Job | None:
+        """Runs work that others wait for, so that it outlasts a cancelled caller. Returns a job that cancels it."""
+
+    @abc.abstractmethod
     async def pause(self, seconds: float) -> None:
         """Lets that time pass."""
 
