@@ -9,7 +9,8 @@
  * Keys are 1 to 511 bytes, values up to 1 MiB, also none; both may hold any bytes. A partition takes white space,
  * NUL and empty values only once all of its replicas were up with a version that knows them: until then calls
  * with such keys and values fail there, and say so. Arguments are copied. Results belong to the handle and are
- * valid until the next call on it, other than madkv_start.
+ * valid until the next call on it, other than madkv_start. A pointer that only receives a result may be NULL, unless that
+ * result is a handle or a lock, which the program has to close.
  *
  * A handle belongs to one thread at a time; a process may have many, and threads that call at the same time want one
  * each. The library starts a thread for each handle that takes locks or leases, and others for looking up hosts that are
@@ -82,7 +83,7 @@ struct madkv_bytes {
 };
 
 /* A client; nothing is connected before the first call. MADKV_OK: *kv is the caller's, to be
- * closed. MADKV_INVALID: *kv is NULL and *problem (may be NULL) a static text that says what is
+ * closed. MADKV_INVALID: *kv is NULL and *problem a static text that says what is
  * wrong. MADKV_FAILED: likewise, for lack of memory.
  *
  * After a fork both processes may go on with it, whatever the parent's threads were doing: the child then has
@@ -116,7 +117,7 @@ enum madkv_outcome madkv_set_timeout(struct madkv *kv, int64_t timeout_ms);
 /* The partition of a key, by the handle's last map of the cluster; -1: no call has fetched one yet. */
 int madkv_partition(const struct madkv *kv, const void *key, size_t key_size);
 
-/* Sets the value of a key. *found (may be NULL): there was one before. */
+/* Sets the value of a key. *found: there was one before. */
 enum madkv_outcome madkv_put(struct madkv *kv, const void *key, size_t key_size, const void *value,
                              size_t value_size, bool *found);
 /* Sets the value of a key; *old is the one before, if *found. */
@@ -125,7 +126,7 @@ enum madkv_outcome madkv_swap(struct madkv *kv, const void *key, size_t key_size
 /* The value of a key, if *found. */
 enum madkv_outcome madkv_get(struct madkv *kv, const void *key, size_t key_size, bool *found,
                              struct madkv_bytes *value);
-/* Removes a key. *found (may be NULL): there was a value. */
+/* Removes a key. *found: there was a value. */
 enum madkv_outcome madkv_delete(struct madkv *kv, const void *key, size_t key_size, bool *found);
 /* Removes all keys that begin with the prefix, of 1 to 511 bytes, one by one: a key that is written meanwhile may stay.
  * *count: how many are known to be removed, also after a failure. MADKV_UNKNOWN: some keys may be left; call it again. */
@@ -335,7 +336,7 @@ enum madkv_tx_status {
     MADKV_TX_CANCELLED,    /* the function has returned false */
 };
 
-/* As a TTL in madkv_tx_put and madkv_tx_add: a new key gets it, and a key that exists keeps its own. */
+/* As a TTL in madkv_tx_put and madkv_tx_add: a new key gets it, and a key that exists keeps its own. A check refuses it. */
 #define MADKV_IF_NEW(life_ms) ((uint64_t)(life_ms) | (uint64_t)1 << 62)
 
 /* Returns true to commit. After a conflict or an error the result does not count, and all further calls fail. So the
@@ -371,7 +372,14 @@ enum madkv_tx_status madkv_tx_require(struct madkv_tx *tx, const struct madkv_gu
  *
  * These never block, and an error ends only its own call. After MADKV_TX_PENDING the state has a request or a pause. Begin
  * a request with madkv_start_request, on any handle. If its result is MADKV_OK, pass the result's value to madkv_tx_resume;
- * after a pause pass no bytes. That returns the status of the pending call, and the state has the pairs of a read. */
+ * after a pause pass no bytes. That returns the status of the pending call, and the state has the pairs of a read.
+ *
+ * Never pass another result to madkv_tx_resume; madkv_problem says what went wrong.
+ *
+ *     MADKV_FAILED, or the request was not begun: nothing is written. Begin the same request again, or give up.
+ *     MADKV_UNKNOWN: the commit may have happened, or may still happen. Give up: a second try could apply the writes twice.
+ *
+ * To give up, call madkv_tx_end and madkv_tx_close, as the example tickets.c does. */
 struct madkv_tx_state {
     struct madkv_page pairs;        /* of a read that is OK; good until the next read */
     const char *problem;            /* of an error */
@@ -585,7 +593,7 @@ struct madkv_result {
     struct madkv_checked checked; /* of CHECK and ITEM */
 };
 
-/* Begins a call; all arguments are copied. MADKV_OK: *call (may be NULL) is its number, greater
+/* Begins a call; all arguments are copied. MADKV_OK: *call is its number, greater
  * than any before. MADKV_INVALID or MADKV_FULL: it was not begun. */
 enum madkv_outcome madkv_start(struct madkv *kv, enum madkv_op op, const void *key, size_t key_size,
                                const void *value, size_t value_size, uint64_t *call);
@@ -683,7 +691,7 @@ struct madkv_event {
     bool continues;             /* the same command changed another watched key of this partition, whose event follows */
 };
 
-/* Begins a watch and returns at once; all arguments are copied. MADKV_OK: *watch (may be NULL) is its number, which no call
+/* Begins a watch and returns at once; all arguments are copied. MADKV_OK: *watch is its number, which no call
  * has. MADKV_INVALID or MADKV_FULL: it was not begun. The handle's time-out holds until each partition has answered once;
  * from then on the watch waits for the service for ever. A result that is not MADKV_OK is its last one. */
 enum madkv_outcome madkv_watch(struct madkv *kv, const struct madkv_watching *what, uint64_t *watch);

@@ -130,6 +130,14 @@ void handle_gather(struct madkv *kv);
 /* Tells an event loop when to come back. */
 void handle_arm(struct madkv *kv);
 
+/* Stores a result, unless the program has passed NULL for it. The value is computed either way. */
+#define HANDLE_TELL(to, ...)                                                                       \
+    do {                                                                                           \
+        const __typeof__(*(to)) told = __VA_ARGS__;                                                \
+        if ((to) != NULL)                                                                          \
+            *(to) = told;                                                                          \
+    } while (0)
+
 static inline struct madkv_bytes handle_bytes(struct span span)
 {
     return (struct madkv_bytes){.data = (const char *)span.data, .size = span.size};

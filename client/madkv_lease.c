@@ -181,7 +181,7 @@ enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *wh
                             .number = kv->last_lease,
                             .is_reported = kind != LEASES_BLOCKING};
     lease_allow(one->lease, client_clock());
-    *number = one->number;
+    HANDLE_TELL(number, one->number);
     kv->leases++;
     kv->reported += one->is_reported;
     pthread_mutex_lock(&kv->renewer->mutex);
@@ -235,19 +235,20 @@ bool madkv_lease_status(struct madkv *kv, uint64_t lease, struct madkv_lease_sta
     const struct lease *of = one->lease;
     one->was_seen_held |= of->state == LEASE_HELD;
     const wire_time left = lease_valid_until(of) - client_clock();
-    *status = (struct madkv_lease_status){.state = (enum madkv_lease_state)of->state,
-                                          .token = of->token,
-                                          .value = handle_bytes(wire_writer_span(&of->value)),
-                                          .is_written = lease_is_written(of),
-                                          .was_held = of->was_held};
+    struct madkv_lease_status found = {.state = (enum madkv_lease_state)of->state,
+                                       .token = of->token,
+                                       .value = handle_bytes(wire_writer_span(&of->value)),
+                                       .is_written = lease_is_written(of),
+                                       .was_held = of->was_held};
     if (of->state == LEASE_HELD && left <= 0)
-        status->state = MADKV_LEASE_LOST;
+        found.state = MADKV_LEASE_LOST;
     else if (of->state == LEASE_HELD)
-        status->valid_ms = left / WIRE_MS;
+        found.valid_ms = left / WIRE_MS;
     else if (of->state == LEASE_FAILED)
-        status->outcome = explain(kv, of);
+        found.outcome = explain(kv, of);
     else if (of->state == LEASE_RELEASED && of->is_left)
-        status->outcome = MADKV_UNKNOWN;
+        found.outcome = MADKV_UNKNOWN;
+    HANDLE_TELL(status, found);
     pthread_mutex_unlock(&kv->renewer->mutex);
     leases_hear(kv);
     return true;

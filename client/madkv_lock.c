@@ -108,13 +108,14 @@ static bool renew(struct madkv *kv, uint64_t number, int64_t *next_ms)
     if (!madkv_lease_status(kv, number, &status) || status.state != MADKV_LEASE_HELD)
         return false;
     const wire_time pause = wire_time_min(wire_time_max(due - client_clock(), 0), ASK_AGAIN);
-    *next_ms = wire_time_min(pause + WIRE_MS - 1, (status.valid_ms + 1) * WIRE_MS) / WIRE_MS;
+    HANDLE_TELL(next_ms,
+                wire_time_min(pause + WIRE_MS - 1, (status.valid_ms + 1) * WIRE_MS) / WIRE_MS);
     return true;
 }
 
 bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
 {
-    *next_ms = 0;
+    HANDLE_TELL(next_ms, 0);
     HANDLE_ENTER(lock->kv, false);
     return renew(lock->kv, lock->lease, next_ms);
 }

@@ -56,7 +56,7 @@ enum madkv_outcome madkv_delete_prefix(struct madkv *kv, const void *prefix, siz
     struct madkv_range range = {
         .prefix = kept, .prefix_size = prefix_size, .keys_only = true, .one_page = true};
     struct sweep self = {.kv = kv};
-    *count = 0;
+    HANDLE_TELL(count, 0);
     if (!wire_kv_key_ok(span_of(prefix, prefix_size)))
         return handle_invalid(kv, "the prefix to delete is 1 to 511 bytes");
     memcpy(kept, prefix, prefix_size);
@@ -68,6 +68,6 @@ enum madkv_outcome madkv_delete_prefix(struct madkv *kv, const void *prefix, siz
         delete_page(&self, &range);
     }
     madkv_close(&self.deleter);
-    *count = self.count;
+    HANDLE_TELL(count, self.count);
     return self.outcome == MADKV_FAILED && self.count > 0 ? MADKV_UNKNOWN : self.outcome;
 }

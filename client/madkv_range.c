@@ -42,8 +42,10 @@ enum madkv_outcome madkv_count(struct madkv *kv, const struct madkv_range *range
 {
     uint8_t last[WIRE_KEY_BYTES_MAX];
     struct client_call call;
-    struct madkv_bytes key, value;
+    struct madkv_bytes key;
+    uint64_t unwanted;
     const char *problem = handle_call_of_range(range, false, last, &call);
+    count = count == NULL ? &unwanted : count;
     *count = 0;
     if (problem != NULL)
         return handle_invalid(kv, problem);
@@ -55,7 +57,7 @@ enum madkv_outcome madkv_count(struct madkv *kv, const struct madkv_range *range
         enum madkv_outcome outcome = madkv_scan_with(kv, &rest);
         if (outcome != MADKV_OK)
             return outcome;
-        for (; madkv_next(kv, &key, &value); ++*count)
+        for (; madkv_next(kv, &key, NULL); ++*count)
             rest = (struct madkv_range){
                 .after = key.data, .after_size = key.size, .to = last, .to_size = call.value.size};
     } while (madkv_more(kv) && *count != range->limit);
@@ -114,8 +116,8 @@ bool madkv_page_next(struct madkv_page *page, struct madkv_bytes *key, struct ma
     const bool found = wire_range_page_next(&rest, &pair);
     *page = page_of(&rest);
     if (found) {
-        *key = handle_bytes(pair.key);
-        *value = handle_bytes(pair.value);
+        HANDLE_TELL(key, handle_bytes(pair.key));
+        HANDLE_TELL(value, handle_bytes(pair.value));
     }
     return found;
 }

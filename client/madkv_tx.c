@@ -179,14 +179,14 @@ static enum madkv_tx_status conclude_read(struct madkv_tx *tx, enum tx_status be
     if (status == MADKV_TX_OK && tx->kv != NULL)
         bytes = buf_span(tx_table_append(&tx->results, bytes, false)->name);
     if (status == MADKV_TX_OK)
-        pairs->rest = handle_bytes(bytes);
+        HANDLE_TELL(pairs, {.rest = handle_bytes(bytes)});
     return status;
 }
 
 enum madkv_tx_status madkv_tx_get_many(struct madkv_tx *tx, const struct madkv_bytes *keys,
                                        size_t count, struct madkv_page *pairs)
 {
-    *pairs = (struct madkv_page){0};
+    HANDLE_TELL(pairs, {0});
     TX_ENTER(tx);
     struct span *spans = tx->arguments = wire_realloc(tx->arguments, (count + 1) * sizeof *spans);
     for (size_t i = 0; i < count; i++)
@@ -201,8 +201,8 @@ enum madkv_tx_status madkv_tx_get(struct madkv_tx *tx, const void *key, size_t k
     struct madkv_bytes name = {key, key_size};
     struct madkv_page pairs;
     const enum madkv_tx_status status = madkv_tx_get_many(tx, &name, 1, &pairs);
-    *value = (struct madkv_bytes){0};
-    *found = madkv_page_next(&pairs, &name, value);
+    HANDLE_TELL(value, {0});
+    HANDLE_TELL(found, madkv_page_next(&pairs, NULL, value));
     return status;
 }
 
@@ -211,7 +211,7 @@ enum madkv_tx_status madkv_tx_scan(struct madkv_tx *tx, const struct madkv_range
 {
     struct madkv_range_room room;
     const struct madkv_effect scan = madkv_range_effect(range, reverse, &room);
-    *pairs = (struct madkv_page){0};
+    HANDLE_TELL(pairs, {0});
     TX_ENTER(tx);
     if (scan.value_size == 0)
         return fail(tx, MADKV_TX_INVALID, "a key is 1 to 511 bytes", CLIENT_REASON_NONE);

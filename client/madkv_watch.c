@@ -44,8 +44,7 @@ enum madkv_outcome madkv_watch(struct madkv *kv, const struct madkv_watching *wh
     }
     kv->open_watches++;
     handle_arm(kv);
-    if (watch != NULL)
-        *watch = id;
+    HANDLE_TELL(watch, id);
     return MADKV_OK;
 }
 
@@ -85,12 +84,12 @@ static bool next_event(struct madkv *kv, uint64_t watch, struct madkv_event *eve
     struct client_event taken;
     if (!client_core_next_event(client_net_watches(kv->net), watch, &taken))
         return false;
-    *event = (struct madkv_event){.kind = (enum madkv_event_kind)taken.kind,
-                                  .key = handle_bytes(taken.told.key),
-                                  .value = handle_bytes(taken.told.value),
-                                  .version = taken.told.version,
-                                  .life_ms = taken.told.life,
-                                  .continues = taken.told.continues};
+    HANDLE_TELL(event, {.kind = (enum madkv_event_kind)taken.kind,
+                        .key = handle_bytes(taken.told.key),
+                        .value = handle_bytes(taken.told.value),
+                        .version = taken.told.version,
+                        .life_ms = taken.told.life,
+                        .continues = taken.told.continues});
     return true;
 }
 

@@ -8,7 +8,7 @@ from address_tests import Names
 from harness import END_TIMEOUT_S, in_own_network, nobody, run, service
 from nodes import come_back
 from lab import cluster as local
-from lab.checks import require
+from lab.checks import require, wait_until
 from lab.guests import library_directory
 from lab.processes import execute, write
 
@@ -52,6 +52,30 @@ def test_threads_share_a_client(place):
             """, cluster.manager_addrs, owners["s0"], owners["s1"])
         require(said == "True 1 False\nValueError ValueError Error Error\n", f"it said {said!r}")
         come_back(cluster, "s1.0")
+
+
+def test_c_program_may_pass_null_for_results(_place):
+    with service(address := nobody()):
+        execute([os.path.join(local.build_directory(), "tests", "unit", "client", "null-client"), address],
+                timeout=LIMIT_S).succeeded()
+
+
+def test_event_loop_runs_transactions_and_tells_failed_from_unknown(place):
+    """The commit of the next ticket needs the other partition, so it gets no answer once that has stopped."""
+    def owner(key):
+        return run("madkv-client", [*flags, "where", key]).succeeded()[:2]
+
+    with place.cluster(1, 2, 1) as cluster:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        said = run("example-tickets", [cluster.manager_addrs], LIMIT_S).succeeded()
+        require(sorted(said.splitlines()) == [f"ticket {number}" for number in range(1, 9)], said)
+        far = next(number for number in range(9, 40) if owner(f"tickets/{number}") != owner("sold"))
+        run("madkv-client", [*flags, "put", "sold", str(far - 1)]).succeeded()
+        cluster.pause(owner(f"tickets/{far}") + ".0")
+        wait_until("an unknown outcome", lambda: f"perhaps ticket {far}: " in run(
+            "example-tickets", [cluster.manager_addrs, "300"]).stdout)
+    done = run("example-tickets", [nobody(), "100"])
+    require(done.status == 1 and done.stdout.count("no ticket: ") == 8, done.stdout)
 
 
 def test_scan_comes_page_by_page(_place):

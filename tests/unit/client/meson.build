@@ -11,6 +11,7 @@ unit_client = executable('unit-client', unit_client_pure, files(
 ), dependencies: [zmq_dep, client_dep, client_line_dep, support_dep, check_dep])
 test('unit-client', unit_client, depends: madkv_client_exe, timeout: 180, suite: 'threads',
      env: {'MADKV_CLIENT': madkv_client_exe.full_path()})
+executable('null-client', 'null.c', dependencies: client_dep)
 executable('starved-client', 'starved.c', dependencies: client_dep,
            link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc')
 executable('hanging-client', 'hanging.c', dependencies: client_dep)
