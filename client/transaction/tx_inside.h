@@ -50,8 +50,9 @@ struct tx_reading {
     size_t wanted;                              /* the first so many of them are no prefetch */
     size_t wanted_max;                          /* more were too large for one answer */
     enum wire_read_mode mode;                   /* of that call */
-    bool renews;                                /* that call is to reach all partitions */
-    struct wire_writer pairs;                   /* the result */
+    bool is_checked;          /* the snapshot was asked about its prefetched values */
+    bool renews;              /* that call is to reach all partitions */
+    struct wire_writer pairs; /* the result */
 };
 
 struct tx_retry {
@@ -70,7 +71,7 @@ struct tx_retry {
     size_t granted;         /* turns that the next run has so far */
     wire_time held_since;   /* it has had turns since then; WIRE_NEVER: it has none */
     wire_time out_until;    /* it takes no turn before */
-    wire_time head_start;   /* that it gives the commits under way, when it has got its turns */
+    unsigned long_losses; /* runs that it has lost in these turns, once it had held them for long */
     uint64_t ticket, hold_ms; /* as in struct wire_turn */
     bool is_ending;           /* no run follows */
 };

@@ -7,9 +7,10 @@
  * Such a read also fetches what earlier runs asked for. So a function that asks for the same again
  * needs only one call, and no writer can come between.
  *
- * An old value would fail the commit of a function that writes. So if a snapshot's value is outdated, or
- * a prefetched one may be, the run first tries to *move*: it reads the present, again with those guards.
- * If that fails, it has lost nothing. It takes the old value, and stays at its moment. */
+ * An old value would fail the commit of a function that writes. So if a snapshot says that its value is
+ * outdated, the run first tries to *move*: it reads the present, again with those guards. If that fails,
+ * it has lost nothing. It takes the old value, and stays at its moment. It also asks the snapshot about a
+ * value that was prefetched a while ago. */
 #include "client/transaction/tx_inside.h"
 
 enum {
@@ -127,6 +128,15 @@ static enum tx_status hear_move(struct tx *self, struct span answer)
     return self->reading.advance(self);
 }
 
+static enum tx_status hear_check(struct tx *self, struct span answer)
+{
+    struct wire_read_answer said = {0};
+    wire_read_answer_decode(answer, &said);
+    self->run.is_outdated = said.is_outdated;
+    self->reading.is_checked = true;
+    return self->reading.advance(self);
+}
+
 /* Whatever it says, the next read finds out whether the snapshot is still there. */
 static enum tx_status hear_renewal(struct tx *self, struct span answer)
 {
@@ -177,9 +187,10 @@ static enum wire_read_mode choose_mode(struct tx *self, bool moves)
     return opens && !self->is_old_service ? WIRE_READ_OPEN : WIRE_READ_NOW;
 }
 
-/* Asks for the queries in `sent`. */
-static enum tx_status fetch(struct tx *self, bool moves)
+/* Asks for the queries in `sent`. Unless hear_read takes the answer, the run can do without it. */
+static enum tx_status fetch(struct tx *self, enum tx_status (*hear)(struct tx *, struct span))
 {
+    const bool moves = hear == hear_move;
     struct tx_reading *reading = &self->reading;
     struct wire_check *check = &self->check;
     reading->wanted = reading->sent.count;
@@ -197,24 +208,30 @@ static enum tx_status fetch(struct tx *self, bool moves)
             *effect = (struct wire_effect){
                 .kind = WIRE_EFFECT_SCAN, .key = wire_range_of(name).bounds.from, .value = name};
     }
-    const enum tx_status status = tx_send(self, self->is_old_service ? WIRE_KV_LOOK : WIRE_KV_READ,
-                                          reading->mode, moves ? hear_move : hear_read);
-    if (moves && status != TX_PENDING) /* it is too large */
-        return hear_move(self, span_of(NULL, 0));
-    if (moves)
-        tx_make_advice(self, MOVE_TIMEOUT);
-    return status;
+    const enum tx_status status =
+        tx_send(self, self->is_old_service ? WIRE_KV_LOOK : WIRE_KV_READ, reading->mode, hear);
+    if (hear == hear_read)
+        return status;
+    tx_make_advice(self, MOVE_TIMEOUT);
+    return status == TX_PENDING ? status : hear(self, span_of(NULL, 0)); /* it is too large */
 }
 
-/* After a prefetch that was too large, another snapshot might not be certain. */
+/* The values of the queries in `sent` are old, or may be. */
+static enum tx_status refresh(struct tx *self)
+{
+    return fetch(self, self->run.is_outdated || self->run.views == NULL ? hear_move : hear_check);
+}
+
+/* After a prefetch that was too large, another snapshot might not be certain. Only a writer risks that. */
 static bool may_move(const struct tx *self)
 {
     const struct tx_run *run = &self->run;
-    return (run->is_outdated || self->now - run->fetched_at > PREFETCH_LIFE) && !run->stays &&
-           run->prefetch == TX_PREFETCH_ALL;
+    const bool is_aged = self->now - run->fetched_at > PREFETCH_LIFE && !self->reading.is_checked;
+    return (run->is_outdated || is_aged) && !run->stays &&
+           (run->prefetch == TX_PREFETCH_ALL || self->retry.lost_commits > 0);
 }
 
-/* Returns true if the run should move before it takes that entry of `fetched`. */
+/* Returns true if the run should refresh before it takes that entry of `fetched`. */
 static bool wants_move(const struct tx *self, const struct tx_entry *found)
 {
     const struct tx_run *run = &self->run;
@@ -249,6 +266,7 @@ static void begin_read(struct tx *self, enum tx_status (*advance)(struct tx *sel
     self->hear = NULL;
     self->reading.advance = advance;
     self->reading.wanted_max = WIRE_CHECK_KEYS_MAX;
+    self->reading.is_checked = false;
     tx_table_cut(&self->reading.given, 0);
     wire_writer_clear(&self->reading.pairs);
 }
@@ -321,7 +339,7 @@ static enum tx_status advance_keys(struct tx *self)
     struct tx_run *run = &self->run;
     struct tx_table *missing = &self->reading.sent;
     if (may_move(self) && list_old_keys(self))
-        return fetch(self, true);
+        return refresh(self);
     tx_table_cut(missing, 0);
     TX_EACH (given, &self->reading.given) {
         const struct span key = buf_span(given->name);
@@ -338,7 +356,7 @@ static enum tx_status advance_keys(struct tx *self)
         }
     }
     tx_table_cut(missing, self->reading.wanted_max);
-    return missing->count > 0 ? fetch(self, false) : answer_keys(self);
+    return missing->count > 0 ? fetch(self, hear_read) : answer_keys(self);
 }
 
 enum tx_status tx_get(struct tx *self, const struct span *keys, size_t count)
@@ -460,10 +478,11 @@ static enum tx_status advance_range(struct tx *self)
         if (found == NULL || wants_move(self, found)) {
             tx_table_cut(&self->reading.sent, 0);
             tx_table_append(&self->reading.sent, query, true);
-            return fetch(self, found != NULL);
+            return found == NULL ? fetch(self, hear_read) : refresh(self);
         }
         status = take_page(self, buf_span(found->value), &rest, &is_over);
         tx_entry_set(given, encode(self, &rest));
+        self->reading.is_checked = false;
     }
     return status;
 }

@@ -5,8 +5,8 @@
  *   - It does not send a commit that writes a key at which others queue: it queues, too. Readers of that
  *     key do not, or one change of a key that all transactions read would serialize them for good.
  *   - A quick function keeps its turns for a few runs, since commits that were under way may still beat it.
- *   - A slow one lets those commits end before it runs. If it still loses, turns may not help it at all.
- *     So it gives them up, and runs without them for a multiple of the time that it has held them.
+ *   - A slow one gets one more run for that, unless the leader has seen a write that no turn holds up. Then
+ *     it gives its turns up, and runs without them for a multiple of the time that it has held them.
  *   - Now and then a writer reads each key only when the function asks, and at the present. The
  *     function may cause a write outside the transaction, and then read that key.
  *   - If nothing of this helps, it gives up its turns, and pauses for a time that doubles. */
@@ -21,7 +21,7 @@ enum {
     HOLD_MS_MIN = 250, /* a turn lasts this, and twice the time of the last run */
     OUT_FACTOR = 4,    /* so a function that cannot win has a fifth of the time */
 };
-#define SLOW_TIME (100 * WIRE_MS) /* of a slow function's run, and of all lost runs in one turn */
+#define SLOW_TIME (100 * WIRE_MS) /* for which a quick function may hold its turns in vain */
 #define PAUSE_MIN WIRE_MS
 #define PAUSE_MAX (100 * WIRE_MS)
 #define NOTICE_AFTER (3 * WIRE_SECOND)
@@ -157,6 +157,25 @@ static enum tx_status hear_left(struct tx *self, struct span answer)
     return advance(self);
 }
 
+static bool has_held_long(const struct tx *self)
+{
+    return self->retry.held_since <= self->now - SLOW_TIME;
+}
+
+static void give_up_turns(struct tx_retry *retry)
+{
+    retry->kept = retry->granted = retry->long_losses = 0;
+    retry->held_since = WIRE_NEVER;
+}
+
+static void stay_out(struct tx *self, int factor)
+{
+    struct tx_retry *retry = &self->retry;
+    const wire_time held = wire_time_min(self->now - retry->held_since, WIRE_TURN_MS_MAX * WIRE_MS);
+    retry->out_until = self->now + factor * held;
+    give_up_turns(retry);
+}
+
 static enum tx_status hear_turn(struct tx *self, struct span answer)
 {
     struct tx_retry *retry = &self->retry;
@@ -167,11 +186,10 @@ static enum tx_status hear_turn(struct tx *self, struct span answer)
         retry->granted++;
     else
         retry->pause = (wire_time)said.pause_ms * WIRE_MS;
-    if (said.is_granted && retry->granted == retry->turns.count &&
-        retry->held_since == WIRE_NEVER) {
-        retry->held_since = self->now;
-        retry->pause = retry->head_start;
-    }
+    if (said.is_bypassed && has_held_long(self))
+        stay_out(self, OUT_FACTOR);
+    else if (said.is_granted && retry->granted == retry->turns.count)
+        retry->held_since = wire_time_min(retry->held_since, self->now);
     return advance(self);
 }
 
@@ -227,24 +245,12 @@ static void expect_queries(struct tx *self)
     *asked = (struct tx_table){0};
 }
 
-/* If the next run tries something new, it is soon worth a turn again. */
-static void leave_long_turns(struct tx *self)
-{
-    struct tx_retry *retry = &self->retry;
-    if (retry->held_since > self->now - SLOW_TIME)
-        return;
-    const wire_time held = wire_time_min(self->now - retry->held_since, WIRE_TURN_MS_MAX * WIRE_MS);
-    retry->out_until = self->now + (retry->has_remedy ? 1 : OUT_FACTOR) * held;
-    retry->kept = 0;
-}
-
 static void plan_next_run(struct tx *self)
 {
     struct tx_retry *retry = &self->retry;
-    const wire_time run_time = self->now - self->run.since;
-    const uint64_t hold_ms = HOLD_MS_MIN + 2 * (uint64_t)(run_time / WIRE_MS);
-    retry->head_start = run_time < SLOW_TIME ? 0 : wire_time_min(run_time / 4, SLOW_TIME);
-    leave_long_turns(self);
+    const uint64_t hold_ms = HOLD_MS_MIN + 2 * (uint64_t)((self->now - self->run.since) / WIRE_MS);
+    if (has_held_long(self) && ++retry->long_losses > 1)
+        stay_out(self, retry->has_remedy ? 0 : OUT_FACTOR); /* a new turn is worth a try at once */
     if (hold_ms > retry->hold_ms)
         retry->hold_ms = hold_ms < WIRE_TURN_MS_MAX ? hold_ms : WIRE_TURN_MS_MAX;
     if (retry->runs == 1) {
@@ -259,7 +265,7 @@ static void plan_next_run(struct tx *self)
         retry->kept = retry->vain_runs = 0;
     }
     if (retry->kept == 0)
-        retry->held_since = WIRE_NEVER;
+        give_up_turns(retry);
     retry->has_remedy = false;
     retry->granted = 0;
     expect_queries(self);

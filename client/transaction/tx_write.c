@@ -211,6 +211,7 @@ static enum tx_status hear_conditions(struct tx *self, struct span answer)
 {
     struct wire_read_answer said = {0};
     wire_read_answer_decode(answer, &said);
+    self->needs_all |= said.state != WIRE_READ_DONE; /* a condition may lie outside the snapshot */
     const struct tx_checked checked = tx_open_checked(said.checked);
     const bool held = !checked.items.bad && checked.outcome == WIRE_CHECK_HELD;
     (held ? tx_guard_conditions : tx_guard_all)(self);

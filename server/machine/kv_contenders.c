@@ -21,6 +21,7 @@ struct kv_contender {
     uint64_t answer_ms;    /* its call waits until then; 0: it does not wait */
     uint64_t until_ms;     /* then it is dropped */
     bool is_granted;       /* it was told that it has the turn */
+    bool is_bypassed;      /* as in its answers */
     bool has_left;         /* it stays only so that its waiting call does not join anew */
 };
 
@@ -100,6 +101,7 @@ bool kv_contenders_ask(struct kv_contenders *self, const struct wire_turn *turn,
         return false;
     }
     own->is_granted = answer->is_granted;
+    answer->is_bypassed = own->is_bypassed;
     answer->pause_ms = own->answer_ms == 0 ? pause_of(own, ahead, now_ms) : 0;
     own->until_ms = now_ms + (ahead == 0 ? turn->hold_ms : answer->pause_ms + RETURN_MS);
     set_answer_time(self, own, 0);
@@ -113,13 +115,20 @@ bool kv_contenders_delay(struct kv_contenders *self, const struct wire_turn *tur
     return own != NULL && !own->has_left && ahead > 0 && now_ms < own->answer_ms;
 }
 
-/* The founder of a queue keeps its turn: the commit may be from before the queue. */
-static void pass_turn(struct kv_contenders *self, struct span key)
+/* Returns the link to the key's first contender, or the last link of its bucket. */
+static struct kv_contender **find_first(struct kv_contenders *self, struct span key)
 {
     const uint64_t hash = wire_hash(key);
     struct kv_contender **link = &self->buckets[hash % KV_CONTENDER_BUCKETS];
     while (*link != NULL && (*link)->key_hash != hash)
         link = &(*link)->next;
+    return link;
+}
+
+/* The founder of a queue keeps its turn: the commit may be from before the queue. */
+static void pass_turn(struct kv_contenders *self, struct span key)
+{
+    struct kv_contender **link = find_first(self, key);
     if (*link != NULL && (*link)->joined_ahead > 0 && (*link)->is_granted)
         drop(self, link);
 }
@@ -129,6 +138,31 @@ void kv_contenders_note_commit(struct kv_contenders *self, const struct wire_che
     for (size_t i = 0; part->guard_count > 0 && i < part->effect_count; i++)
         if (wire_effect_changes(part->effects[i].kind))
             pass_turn(self, part->effects[i].key);
+}
+
+void kv_contenders_note_write(struct kv_contenders *self, struct span key)
+{
+    struct kv_contender *first = *find_first(self, key);
+    if (first != NULL)
+        first->is_bypassed |= first->is_granted;
+}
+
+static bool has_guard(const struct wire_check *check, struct span key)
+{
+    for (size_t i = 0; i < check->guard_count; i++)
+        if (check->guards[i].kind == WIRE_GUARD_RANGE || span_equal(check->guards[i].key, key))
+            return true;
+    return false;
+}
+
+void kv_contenders_note_writes(struct kv_contenders *self, const struct wire_check *check)
+{
+    for (size_t i = 0; i < check->effect_count; i++) {
+        const struct span key = check->effects[i].key;
+        if (wire_effect_changes(check->effects[i].kind) && *find_first(self, key) != NULL &&
+            !has_guard(check, key))
+            kv_contenders_note_write(self, key);
+    }
 }
 
 bool kv_contenders_have(const struct kv_contenders *self, struct span key, uint64_t now_ms)

@@ -30,6 +30,10 @@ bool kv_contenders_delay(struct kv_contenders *self, const struct wire_turn *tur
 /* A transaction has committed with that part. It probably had the turns of the keys that it wrote,
  * so they pass on now, a round trip before its client gives them up. */
 void kv_contenders_note_commit(struct kv_contenders *self, const struct wire_check *part);
+/* A command has written that key, or the keys of that check. Without a guard on a key it has not read
+ * it, so no turn can hold such writes up. The key's holder learns that with its next answer. */
+void kv_contenders_note_write(struct kv_contenders *self, struct span key);
+void kv_contenders_note_writes(struct kv_contenders *self, const struct wire_check *check);
 /* Returns true if the key has a queue. */
 bool kv_contenders_have(const struct kv_contenders *self, struct span key, uint64_t now_ms);
 /* Drops the silent contenders; with UINT64_MAX, all. */

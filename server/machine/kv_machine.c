@@ -449,6 +449,18 @@ static bool has_committed(const struct request *request)
            !wire_checked_open(wire_writer_span(request->answer), &outcome, &(size_t){0}).bad && outcome == WIRE_CHECK_HELD;
 }
 
+static void tell_contenders(struct kv_machine *self, const struct request *request, enum wire_status status)
+{
+    const enum wire_kv_op op = request->call.op;
+    if (status == WIRE_STATUS_OK && wire_kv_has_one_key(op) && !wire_kv_is_read(op))
+        kv_contenders_note_write(&self->contenders, request->call.key);
+    if (!has_committed(request))
+        return;
+    kv_contenders_note_writes(&self->contenders, &self->check);
+    if (self->contenders.waiting > 0)
+        kv_contenders_note_commit(&self->contenders, &self->check);
+}
+
 static enum wire_status kv_apply(void *self, const struct smr_moment *moment, struct span body,
                                  struct wire_writer *answer)
 {
@@ -477,8 +489,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     if ((moment->features & WIRE_FEATURE_VERSIONS) != 0)
         request.version = kv_store_version(&machine->store, place);
     enum wire_status status = run(machine, &request);
-    if (machine->contenders.waiting > 0 && has_committed(&request))
-        kv_contenders_note_commit(&machine->contenders, &machine->check);
+    if (machine->contenders.count > 0)
+        tell_contenders(machine, &request, status);
     if (!wire_kv_is_of_moves(request.call.op))
         kv_turn_note(&machine->store, &request.call, &machine->check, status);
     return status;

@@ -104,6 +104,25 @@ def test_reader_of_one_key_keeps_its_snapshot_of_all_partitions(place):
             """, cluster.manager_addrs)
 
 
+def test_reader_ends_whose_lock_is_in_another_partition_than_its_keys(place):
+    """Its first snapshot then lacks the partition of a condition."""
+    with place.cluster(1, 2, 1) as cluster:
+        holds("""
+            kv, other = madkv.Client(sys.argv[1]), madkv.Client(sys.argv[1])
+            def read(tx):
+                runs.append(tx.get("apple"))
+                other.incr("apple")
+                tx.get(second)
+                tx.holds(lock)
+                assert len(runs) < 6
+            for second in "abcd":
+                for name in ("door", "gate", "hatch", "latch"):
+                    with kv.lock(name) as lock:
+                        runs = []
+                        kv.transact(read)
+            """, cluster.manager_addrs)
+
+
 def test_reader_of_several_pages_ends_although_they_change():
     holds_alone("""
         kv, runs = madkv.Client(server_addrs=sys.argv[1]), []

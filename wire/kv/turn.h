@@ -3,7 +3,7 @@
  * each commit safe. So a new leader begins without queues, and an older one just refuses the call.
  *
  *     query    [key, ticket, hold]
- *     answer   [is granted, pause]
+ *     answer   [is granted, pause, is bypassed]    the last one only if it is true
  *
  * The answer comes within about half a second. A client that has to wait longer asks again, which
  * shows that it lives. */
@@ -21,6 +21,7 @@ struct wire_turn {
 struct wire_turn_answer {
     bool is_granted;
     uint64_t pause_ms; /* else: ask again after so long */
+    bool is_bypassed;  /* in this turn, a write of the key has come that no turn holds up */
 };
 
 void wire_turn_encode(const struct wire_turn *turn, struct wire_writer *out);

@@ -334,6 +334,19 @@ TEST_LOOP(test_function_takes_an_old_value_only_if_an_earlier_read_has_changed, 
     tx_free(tx);
 }
 
+TEST(test_prefetched_value_that_has_not_changed_costs_no_guard)
+{
+    struct tx *tx = open_snapshot();
+    get(tx, "later");
+    complete(tx, tx_begin(tx, now));
+    get(tx, "seen");
+    now += 100 * WIRE_MS;
+    guards_sent = calls_sent = 0;
+    get(tx, "later");
+    ck_assert(guards_sent == 0 && calls_sent == 1);
+    tx_free(tx);
+}
+
 TEST(test_move_that_gets_no_answer_leaves_the_old_value)
 {
     struct tx *tx = open_snapshot();
@@ -592,20 +605,30 @@ TEST_LOOP(test_contenders_take_turns_in_order_and_send_no_commit_meanwhile, 0, 2
         tx_free(all[i]);
 }
 
+enum rival { RIVAL_PUT, RIVAL_EFFECT, RIVAL_GUARDED, RIVALS };
+
 /* Returns true if the next run, which takes 200 ms and loses, has a turn. */
-static bool loses_slowly(struct tx *tx)
+static bool loses_slowly(struct tx *tx, enum rival rival)
 {
-    const wire_time before = now;
+    const struct wire_effect effect = {.kind = WIRE_EFFECT_PUT, .key = span_text("hot")};
     ck_assert_int_eq(complete(tx, tx_begin(tx, now)), TX_OK);
     const bool has_turn = two_figure(SOURCE, "kv.contenders") > 0;
-    ck_assert(!has_turn || now - before >= 50 * WIRE_MS); /* for the commits that are under way */
     get(tx, "hot");
     now += 200 * WIRE_MS;
-    ck_assert_int_eq(update(tx, "hot", true), TX_CONFLICT);
+    if (rival != RIVAL_PUT) {
+        struct tx *other = begin(false);
+        tx_require(other, &(struct wire_guard){.kind = WIRE_GUARD_PRESENT, .key = effect.key},
+                   rival == RIVAL_GUARDED);
+        tx_write(other, &effect);
+        ck_assert_int_eq(complete(other, tx_commit(other, now)), TX_OK);
+        tx_free(other);
+    }
+    ck_assert_int_eq(update(tx, "hot", rival == RIVAL_PUT), TX_CONFLICT);
     return has_turn;
 }
 
-TEST(test_slow_function_that_loses_in_its_turn_leaves_the_others_most_of_the_time)
+/* A guarded commit may be that of a function which began before the queue. */
+TEST_LOOP(test_slow_function_that_loses_in_its_turn_leaves_the_others_most_of_the_time, 0, RIVALS)
 {
     struct tx *tx = begin(false);
     char turns[16] = "";
@@ -613,10 +636,9 @@ TEST(test_slow_function_that_loses_in_its_turn_leaves_the_others_most_of_the_tim
     now += 200 * WIRE_MS;
     update(tx, "hot", true);
     for (size_t i = 0; i < sizeof turns - 1; i++)
-        turns[i] = loses_slowly(tx) ? 't' : '-';
-    ck_assert_msg(strstr(turns, "t----") == turns && strchr(turns + 1, 't') != NULL &&
-                      strstr(turns, "tt") == NULL && strstr(turns, "t-t") == NULL,
-                  "%s", turns);
+        turns[i] = loses_slowly(tx, (enum rival)_i) ? 't' : '-';
+    const char *first = _i == RIVAL_GUARDED ? "tt------" : "t---";
+    ck_assert_msg(strstr(turns, first) == turns && strchr(turns + 2, 't') != NULL, "%s", turns);
     tx_free(tx);
 }
 
