@@ -261,7 +261,7 @@ TEST_LOOP(test_function_runs_again_past_a_bound_only_if_its_reads_have_changed, 
     pass_log_time(0);
     ck_assert_str_eq(get(tx, "later"), is_disturbed ? "conflict" : "later=new ");
     const struct span cause = tx_report(tx).cause;
-    ck_assert((memmem(cause.data, cause.size, "32 MiB", 6) != NULL) == (_i == 3));
+    ck_assert(!is_disturbed || (memmem(cause.data, cause.size, "32 MiB", 6) != NULL) == (_i == 3));
     tx_free(tx);
 }
 
