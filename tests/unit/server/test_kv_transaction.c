@@ -35,8 +35,9 @@ static uint64_t below(uint64_t bound)
 /* Returns TX_PENDING if a call waits at the server. */
 static enum tx_status complete(struct tx *tx, enum tx_status status)
 {
-    while (status == TX_PENDING) {
+    for (int steps = 0; status == TX_PENDING; steps++) {
         const struct tx_step *step = tx_step(tx);
+        ck_assert_int_lt(steps, 1000);
         now += step->pause;
         wire_writer_clear(&sides[SOURCE].answer);
         guards_sent += step->check == NULL ? 0 : step->check->guard_count;
