@@ -31,8 +31,14 @@ struct session {
     struct session *newer;
 };
 
+/* It repeats the id, so that a search reads no session. */
+struct by_id {
+    uint64_t id;
+    struct session *session;
+};
+
 struct smr_sessions {
-    struct session **by_id;  /* ascending */
+    struct by_id *by_id;     /* ascending */
     size_t count;            /* sessions */
     size_t capacity;         /* room at by_id */
     struct session *oldest;  /* least recently used */
@@ -78,7 +84,7 @@ static size_t lower_bound(const struct smr_sessions *self, uint64_t id)
     size_t low = 0, high = self->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (self->by_id[middle]->id < id)
+        if (self->by_id[middle].id < id)
             low = middle + 1;
         else
             high = middle;
@@ -89,7 +95,7 @@ static size_t lower_bound(const struct smr_sessions *self, uint64_t id)
 static struct session *find(const struct smr_sessions *self, uint64_t id)
 {
     size_t at = lower_bound(self, id);
-    return at < self->count && self->by_id[at]->id == id ? self->by_id[at] : NULL;
+    return at < self->count && self->by_id[at].id == id ? self->by_id[at].session : NULL;
 }
 
 static size_t answer_bytes(const struct smr_answer *answer)
@@ -114,7 +120,7 @@ static void forget(struct smr_sessions *self, struct session *s, struct kept *ke
 static void end_session(struct smr_sessions *self, struct session *s)
 {
     size_t at = lower_bound(self, s->id);
-    assert(at < self->count && self->by_id[at] == s);
+    assert(at < self->count && self->by_id[at].session == s);
     memmove(self->by_id + at, self->by_id + at + 1,
             (self->count - at - 1) * sizeof *self->by_id);
     self->count--;
@@ -148,11 +154,11 @@ static void insert_by_id(struct smr_sessions *self, struct session *s)
 {
     if (self->count == self->capacity) {
         self->capacity = self->capacity == 0 ? 16 : self->capacity * 2;
-        self->by_id = wire_realloc(self->by_id, self->capacity * sizeof(struct session *));
+        self->by_id = wire_realloc(self->by_id, self->capacity * sizeof *self->by_id);
     }
     size_t at = lower_bound(self, s->id);
     memmove(self->by_id + at + 1, self->by_id + at, (self->count - at) * sizeof *self->by_id);
-    self->by_id[at] = s;
+    self->by_id[at] = (struct by_id){s->id, s};
     self->count++;
     self->bytes += SESSION_BYTES;
     link_newest(self, s);

@@ -4,20 +4,28 @@
 #include <msgpack.h>
 #include <stdlib.h>
 
-static int writer_append(void *data, const char *bytes, size_t size)
+/* It is rare, and apart from writer_append so that this needs no registers saved. */
+__attribute__((noinline)) static int grow_and_append(struct wire_writer *self, const char *bytes, size_t size)
+{
+    size_t capacity = self->capacity == 0 ? 256 : self->capacity;
+    while (capacity - self->size < size)
+        capacity *= 2;
+    self->data = wire_realloc(self->data, capacity);
+    self->capacity = capacity;
+    memcpy(self->data + self->size, bytes, size);
+    self->size += size;
+    return 0;
+}
+
+static inline int writer_append(void *data, const char *bytes, size_t size)
 {
     struct wire_writer *self = data;
     if (size == 0)
         return 0;
-    if (self->capacity - self->size < size) {
-        size_t capacity = self->capacity == 0 ? 256 : self->capacity;
-        while (capacity - self->size < size)
-            capacity *= 2;
-        self->data = wire_realloc(self->data, capacity);
-        self->capacity = capacity;
-    }
-    memcpy(self->data + self->size, bytes, size);
+    if (self->capacity - self->size < size)
+        return grow_and_append(self, bytes, size);
     self->size += size;
+    memcpy(self->data + self->size - size, bytes, size);
     return 0;
 }
 
