@@ -7,6 +7,7 @@ actors_lib = static_library('actors', files(
   'os/small_file.c', 'os/thread.c',
   'runtime/actor.c', 'runtime/actor_figures.c', 'runtime/actor_link.c', 'runtime/actor_reach.c', 'runtime/replica.c',
   'runtime/actor_clones.c', 'runtime/runtime.c',
+  'storage/cache/page_cache.c', 'storage/cache/warm.c', 'storage/cache/workers.c',
   'storage/aside.c', 'storage/marks_file.c', 'storage/retired.c',
   'storage/base.c', 'storage/base_compact.c', 'storage/base_merge.c', 'storage/base_read.c', 'storage/base_room.c',
   'storage/base_runs.c', 'storage/base_space.c', 'storage/base_write.c', 'storage/compaction.c', 'storage/convert.c', 'storage/database.c',

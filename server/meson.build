@@ -10,10 +10,11 @@ server_lib = static_library('server', files(
   'machine/kv_check.c', 'machine/kv_deal.c', 'machine/kv_fill.c', 'machine/kv_frees.c', 'machine/kv_machine.c',
   'machine/kv_move.c', 'machine/kv_news.c', 'machine/kv_page.c', 'machine/kv_parting.c', 'machine/kv_reach.c',
   'machine/kv_contenders.c', 'machine/kv_locks.c', 'machine/kv_range.c', 'machine/kv_read.c', 'machine/kv_review.c',
-  'machine/kv_sweep.c', 'machine/kv_topics.c', 'machine/kv_turn.c', 'machine/kv_waiters.c',
-  'store/kv_deals.c', 'store/kv_due.c', 'store/kv_history.c', 'store/kv_lock_queue.c', 'store/kv_room.c',
+  'machine/kv_prefetch.c', 'machine/kv_sweep.c', 'machine/kv_topics.c', 'machine/kv_turn.c', 'machine/kv_waiters.c',
+  'store/kv_btree.c', 'store/kv_deals.c', 'store/kv_due.c', 'store/kv_expiring.c', 'store/kv_history.c', 'store/kv_known.c',
+  'store/kv_lock_queue.c', 'store/kv_room.c',
   'store/kv_share.c', 'store/kv_store.c', 'store/kv_tree.c', 'store/kv_undo.c', 'store/kv_value.c', 'store/kv_view.c',
-), include_directories: root_inc, dependencies: [smr_dep, bsd_dep])
+), include_directories: root_inc, dependencies: [smr_dep, bsd_dep, sodium_dep])
 server_dep = declare_dependency(link_with: server_lib, include_directories: root_inc,
                                 dependencies: [smr_dep, bsd_dep])
 

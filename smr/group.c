@@ -50,7 +50,7 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
     streamers.doubt = log.ops->marks(log.self).doubt;
     acceptors.checkpointing.keeps_all = machine.base == NULL;
     acceptors.features = machine.ops->features;
-    return (struct smr_group){
+    const struct smr_group group = {
         .protocol = config->protocol,
         .api = smr_api_new(config, machine.ops),
         .proposer = orders(config, machine.ops->describe),
@@ -59,6 +59,8 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
         .checkpointer = smr_checkpointer_new(config, machine),
         .streamer = smr_streamer_new(&streamers, machine),
     };
+    smr_applier_serve(group.applier);
+    return group;
 }
 
 void smr_group_free(struct smr_group *group)

@@ -4,12 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "actors/storage/aside.h"
-#include "actors/os/clock.h"
 #include "actors/os/disk.h"
 #include "actors/storage/retired.h"
 #include "actors/storage/records/state_record.h"
@@ -18,8 +16,6 @@
 #include "wire/cli/say.h"
 
 #define BASE_MAP_BYTES ((size_t)256 << 30) /* address space only; the file grows as it fills */
-#define MAP_STEP_BYTES ((ptrdiff_t)4 << 20)
-#define MAP_AHEAD_LIMIT (200 * WIRE_MS)
 
 const char *const base_names[BASE_TABLES] = {
     [KV] = "kv", [KV2] = "kv2", [META] = "meta", [RUNS] = RUNS_NAME, [EXPIRIES] = EXPIRY_NAME};
@@ -204,6 +200,7 @@ struct runs base_runs(const struct base *self, MDB_txn *txn)
 static const struct smr_base_ops base_ops = {
     .get = base_get,
     .weigh = base_weigh,
+    .prefetch = base_prefetch,
     .scan = base_scan,
     .scan_except = base_scan_except,
     .scan_reverse = base_scan_reverse,
@@ -376,47 +373,6 @@ void base_set_format(struct base *self, const _Atomic uint8_t *format)
     self->format = format;
 }
 
-/* Step by step from one place in the map to another. What is not there, or not in the map, ends it: all this is only
- * advice. */
-static void show(const uint8_t *from, ptrdiff_t step, uint64_t bytes, wire_time end)
-{
-    for (uint64_t done = 0; done < bytes && clock_now() < end; done += MAP_STEP_BYTES, from += step) {
-        read_ahead_value(span_of(from, MAP_STEP_BYTES));
-        if (madvise((void *)(uintptr_t)from, MAP_STEP_BYTES, MADV_POPULATE_READ) != 0)
-            return;
-    }
-}
-
-/* LMDB does not say where its map is, but each value that it gives lies in it. So it goes from one of them to both
- * sides. */
-static void map_ahead(const struct base *self)
-{
-    MDB_txn *txn;
-    MDB_cursor *cursor;
-    MDB_val key, record;
-    wire_time now = clock_now();
-    uint64_t extent = database_extent(self->env);
-    if (mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn) != 0)
-        return;
-    if (mdb_cursor_open(txn, self->tables[base_current(self, txn)], &cursor) == 0) {
-        if (mdb_cursor_get(cursor, &key, &record, MDB_FIRST) == 0) {
-            const uint8_t *at = record.mv_data;
-            at -= (uintptr_t)at % MAP_STEP_BYTES;
-            show(at, MAP_STEP_BYTES, extent, now + MAP_AHEAD_LIMIT);
-            show(at - MAP_STEP_BYTES, -MAP_STEP_BYTES, extent, now + MAP_AHEAD_LIMIT);
-        }
-        mdb_cursor_close(cursor);
-    }
-    mdb_txn_abort(txn);
-}
-
-void base_map_ahead(struct base *self)
-{
-    pthread_mutex_lock(&self->view_lock);
-    map_ahead(self);
-    pthread_mutex_unlock(&self->view_lock);
-}
-
 const struct smr_base *base_interface(const struct base *base)
 {
     return &base->interface;
@@ -428,6 +384,7 @@ void base_close(struct base **base)
     *base = NULL;
     if (self == NULL)
         return;
+    workers_end(&self->workers);
     compaction_end(&self->compaction);
     if (self->reader != NULL)
         mdb_txn_abort(self->reader);

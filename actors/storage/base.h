@@ -59,6 +59,9 @@ void base_on_damage(void (*start_again)(void));
 /* Has the memory map show what the system has of the state in its cache, in large steps: each page that is first looked
  * at by itself stops the applier for longer. To be called while others work; it ends after a fifth of a second. */
 void base_map_ahead(struct base *self);
+/* Reads the next few megabytes of the state into the page cache, if the state fits the memory. Returns false once
+ * nothing is left to read. Others may work meanwhile. */
+bool base_warm(struct base *self);
 /* As the interface; good until base_close. */
 const struct smr_base *base_interface(const struct base *base);
 void base_close(struct base **base);

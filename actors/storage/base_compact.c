@@ -128,6 +128,7 @@ static wire_time step(void *base, wire_time now)
 static void figures(const void *base, struct wire_writer *out)
 {
     const struct base *self = base;
+    wire_figure_number(out, "state.disk_waits", page_cache_waits(&self->cache));
     wire_figure_number(out, "state.runs", atomic_load(&self->run_count));
     wire_figure_number(out, "state.run_bytes", atomic_load(&self->run_bytes));
     wire_figure_number(out, "state.merged_bytes", atomic_load(&self->merge.moved_bytes));

@@ -1,7 +1,8 @@
 /* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
  * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
  * snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs, base_compact.c
- * gives disk space back, base_space.c reserves and measures it, and expiry/expiry_write.c keeps the expiry index. */
+ * gives disk space back, base_space.c reserves and measures it, expiry/expiry_write.c keeps the expiry
+ * index, and cache/warm.c brings it into memory. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -10,6 +11,8 @@
 
 #include "actors/storage/base.h"
 #include "actors/storage/base_room.h"
+#include "actors/storage/cache/page_cache.h"
+#include "actors/storage/cache/workers.h"
 #include "actors/storage/compaction.h"
 #include "actors/storage/database.h"
 #include "actors/storage/expiry/expiry_runs.h"
@@ -59,6 +62,9 @@ struct base {
     MDB_txn *reader;             /* the applier's; reset between reads */
     size_t reader_id;            /* id of the transaction that it saw last ... */
     struct runs reader_runs;     /* ... and where the pairs were then; tree 0: unknown */
+    struct page_cache cache;     /* how its reads fare */
+    struct workers *workers;     /* that prefetch for it, or NULL */
+    uint64_t warmed_bytes;       /* of the file, which base_warm has read */
     MDB_txn *writer;             /* of the checkpoint or stage under way, or NULL */
     enum table target;           /* the table of pairs it changes */
     int code;                    /* that transaction's first error */
@@ -144,6 +150,7 @@ uint64_t base_count(const struct base *self, MDB_dbi table);
 
 struct buf *base_get(void *base, struct span key);
 struct smr_weight base_weigh(void *base, struct span key);
+void base_prefetch(void *base, const struct smr_lookup *lookups, size_t count);
 bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
                         void *context);
 struct buf *base_image(void *base);

@@ -20,6 +20,7 @@ static MDB_txn *begin_reading(struct base *self)
 static void end_reading(struct base *self)
 {
     mdb_txn_reset(self->reader);
+    page_cache_note_lookup(&self->cache, &self->interface.is_cold);
     pthread_mutex_unlock(&self->read_lock);
 }
 
@@ -34,14 +35,19 @@ static const struct runs *runs_to_read(struct base *self, MDB_txn *txn)
     return &self->reader_runs;
 }
 
+static int get_record(const struct base *self, const struct runs *runs, MDB_txn *txn,
+                      struct span key, MDB_val *record)
+{
+    uint64_t candidates = runs_count(runs) == 0 ? 0 : run_filter_find(self->filter, wire_hash(key));
+    return runs_get(runs, txn, candidates, key, record);
+}
+
 /* The record of a key in the base, good until end_reading, or .data NULL: there is none. */
 static struct span look_up(struct base *self, struct span key)
 {
     MDB_val record;
     MDB_txn *txn = begin_reading(self);
-    const struct runs *runs = runs_to_read(self, txn);
-    uint64_t candidates = runs_count(runs) == 0 ? 0 : run_filter_find(self->filter, wire_hash(key));
-    int code = runs_get(runs, txn, candidates, key, &record);
+    int code = get_record(self, runs_to_read(self, txn), txn, key, &record);
     if (code == MDB_NOTFOUND)
         return (struct span){0};
     if (code != 0)
@@ -54,6 +60,8 @@ struct buf *base_get(void *base, struct span key)
     struct base *self = base;
     struct span record = look_up(self, key);
     struct buf *copy = record.data == NULL ? NULL : buf_copy(base_open_record(self, key, record));
+    if (copy != NULL)
+        page_cache_note_use(&self->cache, record);
     end_reading(self);
     return copy;
 }
@@ -64,8 +72,50 @@ struct smr_weight base_weigh(void *base, struct span key)
     struct span record = look_up(self, key);
     struct smr_weight weight =
         record.data == NULL ? (struct smr_weight){0} : base_weigh_record(self, key, record);
+    if (weight.bytes > 0)
+        page_cache_note_use(&self->cache, span_of(record.data, 1));
     end_reading(self);
     return weight;
+}
+
+/* One call of base_prefetch. */
+struct prefetch {
+    struct base *base;
+    const struct smr_lookup *lookups;
+    pthread_t applier; /* it counts its own waits */
+};
+
+/* It ignores errors, which the applier's own lookup will meet. A large value is read ahead by that
+ * lookup, so that one prefetch reads little. */
+static void prefetch_one(void *context, size_t index)
+{
+    enum { VALUE_BYTES_MAX = 64 * 1024 };
+    const struct prefetch *prefetch = context;
+    struct base *self = prefetch->base;
+    const struct smr_lookup lookup = prefetch->lookups[index];
+    const uint64_t waits = page_cache_thread_waits();
+    MDB_txn *txn;
+    MDB_val record;
+    if (mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn) != 0)
+        return;
+    const struct runs runs = base_runs(self, txn);
+    if (get_record(self, &runs, txn, lookup.key, &record) == 0 && record.mv_size > 0)
+        read_ahead_wait(span_of(record.mv_data, lookup.reads && record.mv_size <= VALUE_BYTES_MAX
+                                                    ? record.mv_size
+                                                    : 1));
+    mdb_txn_abort(txn);
+    if (!pthread_equal(pthread_self(), prefetch->applier))
+        atomic_fetch_add(&self->cache.worker_waits, page_cache_thread_waits() - waits);
+}
+
+/* The applier's lock protects the workers' reads, too. */
+void base_prefetch(void *base, const struct smr_lookup *lookups, size_t count)
+{
+    struct base *self = base;
+    pthread_mutex_lock(&self->read_lock);
+    workers_run(&self->workers, prefetch_one, &(struct prefetch){self, lookups, pthread_self()},
+                count);
+    pthread_mutex_unlock(&self->read_lock);
 }
 
 bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit, void *context)
@@ -101,7 +151,7 @@ struct start {
     const struct runs *runs; /* where the pairs are */
     struct span from;        /* the first key */
     bool after;              /* without it */
-    bool looks_up;           /* check that LMDB's index leads to each key */
+    bool looks_up;           /* a view's scan: check that LMDB's index leads to each key */
     smr_base_skip *skip;     /* as of scan_except, or NULL */
     bool reverse;            /* the keys descend */
 };
@@ -119,12 +169,15 @@ static void look_up_again(const struct base *self, MDB_txn *txn, MDB_dbi table, 
         base_damaged(self, "its index does not lead to a record that is there");
 }
 
-static struct span open_visited(const struct base *self, MDB_txn *txn, const struct start *start,
+static struct span open_visited(struct base *self, MDB_txn *txn, const struct start *start,
                                 const struct runs_source *at)
 {
     if (start->looks_up)
         look_up_again(self, txn, mdb_cursor_dbi(at->cursor), at->stored_key, &at->record);
-    return base_open_record(self, at->key, database_span(at->record));
+    struct span value = base_open_record(self, at->key, database_span(at->record));
+    if (!start->looks_up)
+        page_cache_note_use(&self->cache, value);
+    return value;
 }
 
 /* A small record is verified all the same, since damage may have made its key one that is skipped. */
@@ -138,7 +191,7 @@ static bool is_skipped(const struct base *self, const struct start *start,
     return true;
 }
 
-static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_base_visit *visit,
+static void scan(struct base *self, MDB_txn *txn, struct start start, smr_base_visit *visit,
                  void *context)
 {
     struct runs_cursor cursor;
@@ -240,8 +293,10 @@ uint64_t base_view_bytes(void *self)
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context)
 {
     const struct view *view = self;
+    const uint64_t waits = page_cache_thread_waits();
     scan(view->base, view->txn, (struct start){&view->runs, from, after, true, NULL, false}, visit,
          context);
+    page_cache_note_misses(&view->base->cache, page_cache_thread_waits() - waits);
 }
 
 /* The pages that the view pins cost nothing until the file has to grow. The few small checkpoints

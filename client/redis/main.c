@@ -15,7 +15,7 @@
 #include "client/net/key.h"
 #include "client/redis/engine/engine.h"
 #include "client/redis/engine/child/keeper.h"
-#include "client/redis/engine/memory.h"
+#include "wire/cli/memory.h"
 #include "client/redis/engine/transfer/transfer.h"
 #include "client/redis/loop/loop.h"
 #include "client/redis/script/script_serve.h"

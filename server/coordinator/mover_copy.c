@@ -74,8 +74,11 @@ static void ask_page(struct mover *self, uint64_t read_bytes)
     mover_call(self, self->errand.migration.source, WIRE_KV_PAGE);
 }
 
-/* Returns true if a page of the renewal made no progress: a restarted source has to index its TTLs
- * first. */
+/* Then the move is aborted, and the next one makes fresh copies, which need no renewal. */
+#define STILL_TIME_MAX (60 * WIRE_SECOND)
+
+/* Returns true if a page of the renewal made no progress. A source without an index of TTLs on its
+ * disk has to read all pairs first, and then knows only as many keys as fit its memory. */
 static bool stands_still(const struct wire_bookmark *from, const struct wire_bookmark *to)
 {
     return from->is_renewing && !from->is_amid_round && from->round == to->round &&
@@ -90,8 +93,10 @@ void mover_pass_page(struct mover *self, const struct wire_page *page)
     uint64_t rate = bytes_a_second(self);
     self->pace.page_at = self->now;
     self->pace.page_ms = page->time_ms;
-    if (stands_still(&self->target.share.bookmark, &page->behind))
+    if (stands_still(&self->target.share.bookmark, &page->behind)) {
         self->pace.walk_due = self->now + MOVER_AGAIN;
+        self->pace.cannot_renew |= ++self->pace.still_pages > STILL_TIME_MAX / MOVER_AGAIN;
+    }
     if (rate != 0 && page->read_bytes != 0)
         self->pace.walk_due =
             self->work.since + (wire_time)((double)page->read_bytes / (double)rate * WIRE_SECOND);

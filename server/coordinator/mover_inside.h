@@ -55,7 +55,9 @@ struct mover_pace {
     wire_time renewal_due; /* when to extend that hold */
     wire_time page_at;     /* when the last page came; 0: none since the target failed */
     uint64_t page_ms;      /* the source's log time in that page */
-    bool cannot_renew;     /* a replica of source or target does not know RENEW */
+    unsigned still_pages;  /* pages of the renewal that made no progress */
+    bool
+        cannot_renew; /* a replica of source or target does not know RENEW, or the renewal is too slow */
 };
 
 struct mover {

@@ -42,10 +42,7 @@ static void look(struct kv_store *store, struct span key, bool reads, struct bef
     if (store->view == NULL && look_at_prepared(store, key, before))
         return;
     *before = (struct before){.key = key};
-    if (store->view == NULL)
-        before->found = kv_store_find(store, key, reads);
-    else
-        before->found.is_there = kv_view_get(store, key, &before->found.value);
+    before->found = (store->view == NULL ? kv_store_find : kv_view_find)(store, key, reads);
     before->lacks_value = before->found.is_there && before->found.value.size == 0;
     if (before->lacks_value)
         before->head = (struct kv_head){before->found.version, before->found.expiry};

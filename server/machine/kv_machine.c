@@ -10,6 +10,7 @@
 #include "server/machine/kv_news.h"
 #include "server/machine/kv_page.h"
 #include "server/machine/kv_parting.h"
+#include "server/machine/kv_prefetch.h"
 #include "server/machine/kv_range.h"
 #include "server/machine/kv_read.h"
 #include "server/machine/kv_review.h"
@@ -137,49 +138,9 @@ static enum wire_status run_get(struct kv_machine *self, const struct request *r
     return WIRE_STATUS_OK;
 }
 
-/* The page of one answer to a Scan while it fills. */
-struct page {
-    const struct wire_kv_call *call; /* what was asked for */
-    struct wire_writer *pairs;       /* encoded so far */
-    uint32_t count;                  /* how many */
-    size_t bytes;                    /* of their keys and values */
-    bool more;                       /* the range goes on behind them */
-    bool stops;                      /* a deal keeps a key of the range, ... */
-    struct span stop;                /* ... of which this is the first: the page ends before it */
-};
-
-static bool take_pair(void *context, struct span key, struct span stored)
-{
-    struct page *page = context;
-    struct span value = page->call->keys_only ? span_of(NULL, 0) : kv_value_of(stored);
-    if (page->bytes >= WIRE_SCAN_PAGE_BYTES || page->count == WIRE_SCAN_PAGE_COUNT ||
-        (page->call->limit != 0 && page->count == page->call->limit) ||
-        (page->stops && wire_scan_order(page->call->reverse, key, page->stop) >= 0)) {
-        page->more = true;
-        return false;
-    }
-    wire_kv_page_add(page->pairs, key, value);
-    page->bytes += key.size + value.size;
-    page->count++;
-    return true;
-}
-
-/* Only the next pair may have to wait for a deal: what is before it is answered. */
 static enum wire_status run_scan(struct kv_machine *self, const struct request *request)
 {
-    const struct wire_kv_call *call = &request->call;
-    const struct wire_bounds bounds = wire_kv_bounds(call);
-    struct page page = {.call = call, .pairs = &self->pairs};
-    wire_writer_clear(&self->pairs);
-    if (self->store.deals.kept_count != 0)
-        page.stops = kv_locks_seek(&self->store, &bounds, &page.stop);
-    if (!self->store.share.owns_none) /* else it would pass over all copies */
-        kv_store_scan(&self->store, &bounds, take_pair, &page);
-    if (page.stops && page.count == 0)
-        return SMR_NOT_NOW;
-    wire_kv_page_begin(request->answer, page.more || page.stops, page.count);
-    wire_write_raw(request->answer, wire_writer_span(&self->pairs));
-    return WIRE_STATUS_OK;
+    return kv_range_answer_scan(&self->store, &request->call, &self->pairs, request->answer);
 }
 
 /* The answer goes first: what was there before is gone once the change is made. */
@@ -361,7 +322,7 @@ static enum wire_status run_page(struct kv_machine *self, const struct request *
     struct wire_page_ask ask;
     if (wire_page_ask_decode(request->call.value, &ask) != WIRE_OK)
         return WIRE_STATUS_MALFORMED;
-    kv_page_answer(&self->store, &ask, &self->pairs, request->answer);
+    kv_page_answer(&self->store, &self->sweep, &ask, &self->pairs, request->answer);
     return WIRE_STATUS_OK;
 }
 
@@ -392,6 +353,8 @@ static enum wire_status run(struct kv_machine *self, const struct request *reque
         return SMR_NOT_NOW;
     if (!has_keys(self, call))
         return refuse(self, request->answer);
+    if (self->store.base != NULL && self->store.base->is_cold)
+        kv_prefetch_keys(&self->store, call, &self->check);
     enum wire_status status = operations[call->op].run(self, request);
     self->calls[call->op] += status != WIRE_STATUS_WRONG_GROUP;
     return status;
@@ -494,6 +457,11 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     if (!wire_kv_is_of_moves(request.call.op))
         kv_turn_note(&machine->store, &request.call, &machine->check, status);
     return status;
+}
+
+static void kv_prefetch(void *self, const struct span *bodies, size_t count)
+{
+    kv_prefetch_calls(&((struct kv_machine *)self)->store, bodies, count);
 }
 
 /* A pair that has ended by the clock, but not by log time, is neither there nor gone: log time has to go on first. */
@@ -605,7 +573,6 @@ static struct smr_summary kv_summarize(const void *self)
                                 .urge = urge_of(self),
                                 .unsaved_bytes = kv_store_unsaved_bytes(store),
                                 .prepared_bytes = 2 * store->deals.kept_bytes, /* with their pages */
-                                .scanned_bytes = store->scanned_bytes,
                                 .live_bytes = store->bytes + RECORD_BYTES * store->records,
                                 .wants_checkpoint = kv_store_wants_checkpoint(store),
                                 .has_index_work = kv_sweep_lacks_pairs(&machine->sweep, store)};
@@ -695,6 +662,14 @@ void kv_machine_bound_history(struct smr_machine machine, size_t bytes)
     kv_history_bound(&((struct kv_machine *)machine.self)->store.history, bytes);
 }
 
+void kv_machine_shrink_caches(struct smr_machine machine, uint64_t seed, size_t known_max, size_t due_bytes)
+{
+    struct kv_store *store = &((struct kv_machine *)machine.self)->store;
+    assert(store->known.count == 0 && store->due.count == 0);
+    store->known = (struct kv_known){.secret = {seed}, .count_max = known_max};
+    store->due.bytes_max = due_bytes;
+}
+
 /* --- checkpoints ----------------------------------------------------------------------------- */
 
 static void kv_freeze(void *self, struct wire_writer *part)
@@ -743,6 +718,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .divide = kv_divide,
         .summarize = kv_summarize,
         .apply = kv_apply,
+        .prefetch = kv_prefetch,
         .query = kv_query,
         .waits = kv_waits,
         .weigh_copies = weigh_copies,
@@ -765,7 +741,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
     kv_store_init(&self->store, base);
     kv_share_init(&self->store.share, founding);
     kv_waiters_init(&self->waiters, &self->store.history);
-    return (struct smr_machine){.ops = &ops, .self = self, .base = base};
+    return (struct smr_machine){.ops = &ops, .self = self, .base = base, .scanned_bytes = &self->store.scanned_bytes};
 }
 
 struct smr_machine kv_machine_new_on(const struct smr_base *base, uint32_t partition,

@@ -9,7 +9,8 @@ struct page {
     struct wire_progress progress;        /* of a watcher that has taken them */
     uint8_t cursor[WIRE_KEY_BYTES_MAX];   /* the last key that was listed */
     size_t looked;                        /* bytes of changes that were passed over */
-    size_t pairs;                         /* listed here */
+    uint64_t scanned_max; /* the list ends once the store's scanned_bytes exceed it */
+    size_t pairs;         /* listed here */
 };
 
 bool kv_news_await_deal(const struct kv_store *store, struct wire_topic topic, uint64_t time_ms)
@@ -124,13 +125,14 @@ static bool add_pair(void *context, struct span key, struct span stored)
 {
     struct page *page = context;
     struct kv_head head;
+    if (page->pairs > 0 && (is_full(page, false) || page->pairs == WIRE_SCAN_PAGE_COUNT ||
+                            page->store->scanned_bytes > page->scanned_max)) {
+        page->progress.listed = false;
+        return false;
+    }
     if (kv_share_hides(&page->store->share, key)) {
         page->looked += key.size + stored.size;
         return true;
-    }
-    if (page->pairs > 0 && (is_full(page, false) || page->pairs == WIRE_SCAN_PAGE_COUNT)) {
-        page->progress.listed = false;
-        return false;
     }
     struct wire_event event = {.kind = WIRE_EVENT_PAIR, .key = key};
     event.value = kv_value_read(stored, &head);
@@ -157,6 +159,7 @@ static enum wire_watch_outcome tell_pairs(struct page *page)
     if (key.size > 0)
         memcpy(last, key.data, key.size);
     page->progress.listed = true;
+    page->scanned_max = page->store->scanned_bytes + KV_PAGE_READ_BYTES;
     if (!page->store->share.owns_none) /* else it would pass over all copies */
         kv_store_walk(page->store, cursor.size > 0 ? cursor : key, cursor.size > 0,
                       question->topic.is_prefix ? span_of(last, sizeof last) : key, add_pair, page);

@@ -1,6 +1,7 @@
 #include "server/machine/kv_page.h"
 
 #include "server/machine/kv_move.h"
+#include "server/store/kv_expiring.h"
 #include "server/store/kv_value.h"
 
 /* The applier does nothing else while it reads. */
@@ -15,6 +16,7 @@ struct filling {
     size_t read_count;            /* pairs that were read, moving or not */
     uint64_t read_bytes;          /* of them */
     uint64_t read_bytes_max;      /* no more are read after so many */
+    uint64_t indexed_ms;          /* as of kv_sweep_indexed_until */
     bool is_full;                 /* a key is left for the next page */
 };
 
@@ -72,25 +74,61 @@ static void read_walk(struct kv_store *store, struct filling *filling, struct wi
     page->read_bytes = filling->read_bytes;
 }
 
-/* After a restart, or if it was full, the index of expiries is incomplete for a while, and the
- * renewal stands still. */
+/* Returns false if the page is full. */
+static bool renew(struct kv_store *store, struct filling *filling, struct wire_bookmark *at,
+                  struct smr_expiry entry)
+{
+    if (!add_pair(filling, entry.key, kv_store_stored(store, entry.key)))
+        return false;
+    at->renewed_ms = entry.time_ms;
+    return true;
+}
+
+static void renew_up_to(struct wire_bookmark *at, struct smr_expiry place)
+{
+    at->renewed_ms = place.time_ms;
+    wire_cursor_set(&at->renewed, place.key);
+}
+
+static void renew_from_memory(struct kv_store *store, struct filling *filling,
+                              struct wire_bookmark *at, uint64_t until_ms)
+{
+    const struct kv_due_entry *entry =
+        kv_due_behind(&store->due, at->renewed_ms, wire_cursor_key(&at->renewed));
+    for (; entry != NULL && entry->expiry < until_ms; entry = kv_due_next(entry))
+        if (!renew(store, filling, at, (struct smr_expiry){entry->expiry, entry->key}))
+            return;
+    renew_up_to(at, (struct smr_expiry){.time_ms = until_ms});
+}
+
+/* The renewal stands still while the base has no index, as after a snapshot. */
+static void renew_from_base(struct kv_store *store, struct filling *filling,
+                            struct wire_bookmark *at, uint64_t until_ms)
+{
+    const struct smr_expiry after = {at->renewed_ms, wire_cursor_key(&at->renewed)};
+    struct kv_expiring *list = kv_expiring_list(store, after, until_ms);
+    size_t done = 0;
+    if (list == NULL)
+        return;
+    while (done < list->count && renew(store, filling, at, list->entries[done]))
+        done++;
+    if (done == list->count)
+        renew_up_to(at, list->end);
+    kv_expiring_free(&list);
+}
+
 static void read_renewal(struct kv_store *store, struct filling *filling, struct wire_page *page)
 {
     struct wire_bookmark *at = &page->behind;
-    uint64_t until_ms = page->time_ms + WIRE_RENEW_AHEAD_MS;
-    store->due.keeps_all = true;
-    if (store->due.count < store->expiring || at->renewed_ms >= until_ms)
-        return;
-    const struct kv_due_entry *entry =
-        kv_due_behind(&store->due, at->renewed_ms, wire_cursor_key(&at->renewed));
+    const uint64_t until_ms = page->time_ms + WIRE_RENEW_AHEAD_MS;
     filling->cursor = &at->renewed;
-    for (; entry != NULL && entry->expiry < until_ms; entry = kv_due_next(entry)) {
-        if (!add_pair(filling, entry->key, kv_store_stored(store, entry->key)))
-            return;
-        at->renewed_ms = entry->expiry;
-    }
-    at->renewed_ms = until_ms;
-    at->renewed = (struct wire_cursor){0};
+    if (at->renewed_ms >= until_ms)
+        return;
+    if (at->renewed_ms < filling->indexed_ms)
+        renew_from_memory(store, filling, at,
+                          until_ms < filling->indexed_ms ? until_ms : filling->indexed_ms);
+    else
+        renew_from_base(store, filling, at, until_ms);
 }
 
 static void read_page(struct kv_store *store, struct filling *filling, struct wire_page *page)
@@ -109,13 +147,15 @@ static void read_page(struct kv_store *store, struct filling *filling, struct wi
         read_renewal(store, filling, page);
 }
 
-void kv_page_answer(struct kv_store *store, const struct wire_page_ask *ask,
-                    struct wire_writer *pairs, struct wire_writer *answer)
+void kv_page_answer(struct kv_store *store, const struct kv_sweep *sweep,
+                    const struct wire_page_ask *ask, struct wire_writer *pairs,
+                    struct wire_writer *answer)
 {
     struct wire_share share = kv_move_share(store);
     struct wire_page page = {
         .behind = ask->bookmark, .time_ms = store->asked_ms, .total_bytes = store->bytes};
     struct filling filling = {.share = &store->share, .pairs = pairs};
+    filling.indexed_ms = kv_sweep_indexed_until(sweep, store);
     filling.read_bytes_max = ask->read_bytes < READ_BYTES_MAX ? ask->read_bytes : READ_BYTES_MAX;
     wire_writer_clear(pairs);
     if (share.id == ask->id && share.phase == WIRE_PHASE_OFFERS)

@@ -5,10 +5,11 @@
 #ifndef MADKV_SERVER_KV_PAGE_H
 #define MADKV_SERVER_KV_PAGE_H
 
-#include "server/store/kv_store.h"
+#include "server/machine/kv_sweep.h"
 
 /* Appends the answer. pairs: scratch. */
-void kv_page_answer(struct kv_store *store, const struct wire_page_ask *ask,
-                    struct wire_writer *pairs, struct wire_writer *answer);
+void kv_page_answer(struct kv_store *store, const struct kv_sweep *sweep,
+                    const struct wire_page_ask *ask, struct wire_writer *pairs,
+                    struct wire_writer *answer);
 
 #endif

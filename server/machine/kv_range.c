@@ -85,6 +85,54 @@ struct wire_bounds kv_range_scan(struct kv_store *store, const struct wire_range
     return covered;
 }
 
+/* --- the call SCAN ---------------------------------------------------------------------------- */
+
+/* The page of one answer to a Scan while it fills. */
+struct page {
+    const struct wire_kv_call *call; /* what was asked for */
+    struct wire_writer *pairs;       /* encoded so far */
+    uint32_t count;                  /* how many */
+    size_t bytes;                    /* of their keys and values */
+    bool more;                       /* the range goes on behind them */
+    bool stops;                      /* a deal keeps a key of the range, ... */
+    struct span stop;                /* ... of which this is the first: the page ends before it */
+};
+
+static bool take_pair(void *context, struct span key, struct span stored)
+{
+    struct page *page = context;
+    struct span value = page->call->keys_only ? span_of(NULL, 0) : kv_value_of(stored);
+    if (page->bytes >= (size_t)WIRE_SCAN_PAGE_BYTES || page->count == WIRE_SCAN_PAGE_COUNT ||
+        (page->call->limit != 0 && page->count == page->call->limit) ||
+        (page->stops && wire_scan_order(page->call->reverse, key, page->stop) >= 0)) {
+        page->more = true;
+        return false;
+    }
+    wire_kv_page_add(page->pairs, key, value);
+    page->bytes += key.size + value.size;
+    page->count++;
+    return true;
+}
+
+/* Only the next pair may have to wait for a deal: what is before it is answered. */
+enum wire_status kv_range_answer_scan(struct kv_store *store, const struct wire_kv_call *call,
+                                      struct wire_writer *pairs, struct wire_writer *answer)
+{
+    const struct wire_bounds bounds = wire_kv_bounds(call);
+    struct page page = {.call = call, .pairs = pairs};
+    wire_writer_clear(pairs);
+    if (store->deals.kept_count != 0)
+        page.stops = kv_locks_seek(store, &bounds, &page.stop);
+    if (!store->share.owns_none && /* else it would pass over all copies */
+        kv_store_scan_page(store, &bounds, take_pair, &page))
+        page.more = true;
+    if (page.stops && page.count == 0)
+        return SMR_NOT_NOW;
+    wire_kv_page_begin(answer, page.more || page.stops, page.count);
+    wire_write_raw(answer, wire_writer_span(pairs));
+    return WIRE_STATUS_OK;
+}
+
 /* --- all ranges of a call --------------------------------------------------------------------- */
 
 static bool is_owned(const struct kv_share *share, const struct wire_range *range)

@@ -105,8 +105,14 @@ static void begin_refill(struct kv_sweep *self, struct kv_store *store)
 static bool wants_dropped(const struct kv_store *store)
 {
     const struct kv_due *due = &store->due;
-    return due->dropped != 0 && (due->keeps_all || (due->dropped <= store->now_ms &&
-                                                    due->bytes <= (size_t)WIRE_DUE_BYTES_MAX / 2));
+    return due->dropped != 0 && due->dropped <= store->now_ms && due->bytes <= due->bytes_max / 2;
+}
+
+uint64_t kv_sweep_indexed_until(const struct kv_sweep *self, const struct kv_store *store)
+{
+    if (store->due.count >= store->expiring)
+        return UINT64_MAX;
+    return self->refill == KV_REFILL_DONE ? store->due.dropped : 0;
 }
 
 bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store)
@@ -138,7 +144,6 @@ void kv_sweep_index(struct kv_sweep *self, struct kv_store *store)
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command)
 {
     self->is_full = false;
-    store->due.keeps_all &= store->share.now.phase == WIRE_PHASE_OFFERS;
     wire_writer_clear(&self->keys);
     const struct kv_due_entry *entry = kv_due_first(&store->due);
     for (int i = 0; i < WIRE_SWEEP_KEYS_MAX && entry != NULL && entry->expiry <= store->now_ms;

@@ -36,6 +36,8 @@ enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *
 /* Returns true if the index of expiries lacks pairs from before a restart, or due ones that it
  * has dropped. */
 bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store);
+/* Returns a log time: that index has all keys that expire before it. */
+uint64_t kv_sweep_indexed_until(const struct kv_sweep *self, const struct kv_store *store);
 /* Adds some of those pairs to that index. */
 void kv_sweep_index(struct kv_sweep *self, struct kv_store *store);
 /* Appends a SWEEP of the keys that the index lists as due. */

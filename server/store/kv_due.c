@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include "wire/base/buf.h"
-#include "wire/base/limits.h"
 
 static int entry_compare(const struct kv_due_entry *a, const struct kv_due_entry *b)
 {
@@ -22,7 +21,7 @@ void kv_due_clear(struct kv_due *self)
         RB_REMOVE(kv_due_root, &self->root, entry);
         free(entry);
     }
-    *self = (struct kv_due){0};
+    *self = (struct kv_due){.bytes_max = self->bytes_max};
 }
 
 static struct kv_due_entry *entry_new(struct span key)
@@ -80,7 +79,7 @@ void kv_due_move(struct kv_due *self, struct span key, uint64_t from, uint64_t t
     }
     self->count++;
     self->bytes += entry_bytes(entry);
-    while (self->bytes > (size_t)WIRE_DUE_BYTES_MAX && !self->keeps_all)
+    while (self->bytes > self->bytes_max)
         drop_last(self);
 }
 

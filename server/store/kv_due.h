@@ -20,13 +20,13 @@ struct kv_due_entry {
 
 RB_HEAD(kv_due_root, kv_due_entry);
 
-/* Zero-initialised is empty. */
+/* Zero-initialised but for bytes_max is empty. */
 struct kv_due {
     struct kv_due_root root; /* the entries by expiry, then key */
     uint64_t count;          /* how many */
-    size_t bytes;            /* their memory; it is full at WIRE_DUE_BYTES_MAX */
+    size_t bytes;            /* their memory */
+    size_t bytes_max;        /* it drops keys beyond it */
     uint64_t dropped;        /* it lacks keys from this expiry on; 0: none. The sweep resets it */
-    bool keeps_all; /* it drops none, since a move needs them all (server/machine/kv_page.c) */
 };
 
 void kv_due_clear(struct kv_due *self);

@@ -15,8 +15,7 @@ enum {
 
 struct kv_piece {
     struct kv_piece *before; /* NULL: it is the first */
-    size_t size;             /* with this */
-    _Alignas(ALIGNMENT) uint8_t bytes[];
+    size_t size;             /* with its first cache line, which holds this */
 };
 
 /* So much more than is wanted that an aligned part of that size is in it, and the rest is given back. */
@@ -43,15 +42,15 @@ static void add_piece(struct kv_room *self, size_t needed)
     piece->before = self->last;
     piece->size = size;
     self->last = piece;
-    self->left = size - sizeof *piece;
+    self->left = size - KV_CACHE_LINE_BYTES;
 }
 
 void *kv_room_take(struct kv_room *self, size_t size)
 {
     size = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-    if (size > self->left) {
+    if (size > self->left || self->last == NULL) {
         self->taken += self->left; /* nobody else will have it */
-        add_piece(self, sizeof *self->last + size);
+        add_piece(self, KV_CACHE_LINE_BYTES + size);
     }
     uint8_t *end = (uint8_t *)self->last + self->last->size;
     void *taken = end - self->left;

@@ -9,6 +9,8 @@
 
 #include <stddef.h>
 
+enum { KV_CACHE_LINE_BYTES = 64 }; /* records of this size do not cross a line, once there are many */
+
 struct kv_piece;
 
 /* Zero-initialised is empty. */

@@ -1,6 +1,7 @@
 #include "server/store/kv_store.h"
 
 #include <assert.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include "server/store/kv_value.h"
 #include "wire/log/feature.h"
@@ -10,11 +11,17 @@ enum {
      * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
     CHANGE_BYTES_MIN = 1536,
     SKIPPED_MAX = 128 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
+    LARGE_VALUE_BYTES = 16 * 1024, /* a call that reads one from the base pays for it like a scan */
 };
 
 void kv_store_init(struct kv_store *self, const struct smr_base *base)
 {
-    *self = (struct kv_store){.base = base, .active.is_brief = base != NULL};
+    *self = (struct kv_store){.base = base,
+                              .active.is_brief = base != NULL,
+                              .known.count_max = KV_KNOWN_MAX,
+                              .due.bytes_max = (size_t)WIRE_DUE_BYTES_MAX};
+    if (base != NULL)
+        randombytes_buf(self->known.secret, sizeof self->known.secret);
     kv_deals_init(&self->deals);
     kv_share_init(&self->share, &(struct kv_founding){.partitions = 1});
     kv_history_init(&self->history);
@@ -24,6 +31,7 @@ void kv_store_clear(struct kv_store *self)
 {
     kv_tree_clear(&self->active);
     kv_tree_clear(&self->frozen);
+    kv_known_clear(&self->known);
     kv_due_clear(&self->due);
     kv_deals_clear(&self->deals);
     kv_share_forget_notes(&self->share);
@@ -35,11 +43,32 @@ void kv_store_clear(struct kv_store *self)
 
 /* --- one key ---------------------------------------------------------------------------------- */
 
-/* The change that tells what is under a key, or NULL: the base does. active: its change in the active map. */
-static const struct kv_record *find_change(const struct kv_store *self, struct span key,
-                                           const struct kv_record *active)
+/* The change that tells what is under a key, or NULL: the base does. */
+static const struct kv_record *find_change(const struct kv_store *self, struct span key)
 {
-    return active != NULL || !self->is_frozen ? active : kv_tree_find(&self->frozen, key);
+    if (self->base == NULL)
+        return kv_tree_find(&self->active, key);
+    return self->active.count + self->frozen.count == 0 ? NULL : kv_known_find_change(&self->known, key);
+}
+
+void kv_store_prefetch(const struct kv_store *self, const struct smr_lookup *lookups, size_t count)
+{
+    struct kv_fingerprint keys[SMR_PREFETCH_MAX];
+    struct smr_lookup unknown[SMR_PREFETCH_MAX];
+    size_t unknown_count = 0;
+    assert(count <= SMR_PREFETCH_MAX);
+    if (self->base == NULL || count == 0)
+        return;
+    for (size_t i = 0; i < count; i++)
+        keys[i] = kv_known_fingerprint(&self->known, lookups[i].key);
+    kv_known_prefetch(&self->known, keys, count);
+    for (size_t i = 0; i < count && self->base->is_cold; i++) {
+        const struct kv_entry *entry = kv_known_find(&self->known, keys[i]);
+        if (entry == NULL || (lookups[i].reads && entry->bytes > 0 && kv_known_change(&self->known, entry) == NULL))
+            unknown[unknown_count++] = lookups[i];
+    }
+    if (unknown_count > 1)
+        self->base->ops->prefetch(self->base->self, unknown, unknown_count);
 }
 
 static struct span read_base(struct kv_store *self, struct span key)
@@ -50,37 +79,82 @@ static struct span read_base(struct kv_store *self, struct span key)
     return buf_span(self->lent);
 }
 
-static bool is_gone(struct kv_store *self, struct span stored)
+static bool has_expired(struct kv_store *self, uint64_t expiry)
 {
-    uint64_t expiry = self->expiring == 0 ? 0 : kv_value_expiry(stored);
     bool gone = expiry != 0 && expiry <= self->now_ms;
     self->meets_end |= expiry != 0 && expiry <= self->asked_ms && !gone;
     return gone;
 }
 
+static bool is_gone(struct kv_store *self, struct span stored)
+{
+    return self->expiring != 0 && has_expired(self, kv_value_expiry(stored));
+}
+
 bool kv_store_is_unsaved(const struct kv_store *self, struct span key)
 {
-    return find_change(self, key, kv_tree_find(&self->active, key)) != NULL;
+    return find_change(self, key) != NULL;
+}
+
+/* A command's answer may be small, however many values it reads. */
+static void charge(struct kv_store *self, size_t value_bytes)
+{
+    self->scanned_bytes += value_bytes >= LARGE_VALUE_BYTES ? value_bytes : 0;
+}
+
+static void take_weight(struct kv_found *found, const struct smr_weight weight)
+{
+    struct kv_head head;
+    kv_value_read(smr_weight_head(&weight), &head);
+    found->bytes = weight.bytes;
+    found->hash = weight.hash;
+    found->expiry = head.expiry;
+    found->version = head.version;
+}
+
+static void find_in_memory_only(const struct kv_store *self, struct span key, struct kv_found *found)
+{
+    found->active = kv_tree_find(&self->active, key);
+    if (found->active == NULL)
+        return;
+    found->value = found->active->value;
+    take_weight(found, smr_weight_of(found->value, found->active->hash));
+}
+
+static void find_over_base(struct kv_store *self, struct span key, bool reads, struct kv_found *found)
+{
+    found->fingerprint = kv_known_fingerprint(&self->known, key);
+    const struct kv_entry *entry = kv_known_find(&self->known, found->fingerprint);
+    const struct kv_record *change = kv_known_change(&self->known, entry);
+    if (change != NULL) {
+        found->value = change->value;
+        found->active = entry->epoch == self->known.epoch ? change : NULL;
+    } else if (reads && (entry == NULL || entry->bytes > 0)) {
+        found->value = read_base(self, key);
+        charge(self, found->value.size);
+        if (entry != NULL && entry->bytes != found->value.size)
+            self->base->ops->lose(self->base->self, "it lacks a pair that a checkpoint has written");
+    }
+    if (entry != NULL) {
+        found->bytes = entry->bytes;
+        found->hash = entry->hash;
+        found->expiry = entry->expiry;
+        found->version = entry->version;
+    } else if (reads) {
+        take_weight(found, smr_weight_of(found->value, smr_pair_hash(key, found->value)));
+    } else {
+        take_weight(found, self->base->ops->weigh(self->base->self, key));
+    }
 }
 
 struct kv_found kv_store_find(struct kv_store *self, struct span key, bool reads)
 {
-    struct kv_found found = {.active = kv_tree_find(&self->active, key)};
-    const struct kv_record *change = find_change(self, key, found.active);
-    struct smr_weight weight = {0};
-    struct kv_head head;
-    if (change != NULL || reads) {
-        found.value = change != NULL ? change->value : read_base(self, key);
-        weight = smr_weight_of(found.value, change != NULL ? change->hash : smr_pair_hash(key, found.value));
-    } else if (self->base != NULL) {
-        weight = self->base->ops->weigh(self->base->self, key);
-    }
-    kv_value_read(smr_weight_head(&weight), &head);
-    found.bytes = weight.bytes;
-    found.hash = weight.hash;
-    found.expiry = head.expiry;
-    found.version = head.version;
-    found.is_there = found.bytes > 0 && !is_gone(self, smr_weight_head(&weight));
+    struct kv_found found = {0};
+    if (self->base == NULL)
+        find_in_memory_only(self, key, &found);
+    else
+        find_over_base(self, key, reads, &found);
+    found.is_there = found.bytes > 0 && !has_expired(self, found.expiry);
     if (!found.is_there)
         found.value = span_of(NULL, 0);
     return found;
@@ -97,9 +171,10 @@ static void keep_old_value(struct kv_store *self, const struct kv_found *found, 
 {
     if (kv_share_hides(&self->share, key) || kv_undo_extend(&self->undo, key))
         return;
-    const struct kv_record *change = find_change(self, key, found->active);
+    const struct kv_record *change = find_change(self, key);
     struct buf *saved = change == NULL && found->bytes > 0 ? self->base->ops->get(self->base->self, key) : NULL;
     kv_undo_add(&self->undo, key, change != NULL ? change->value : buf_span(saved));
+    charge(self, buf_span(saved).size);
     buf_unref(&saved);
 }
 
@@ -109,6 +184,8 @@ static const struct kv_record *put_change(struct kv_store *self, const struct kv
     uint64_t old_expiry = found->active != NULL ? found->active->old_expiry : found->expiry;
     struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
     record->old_expiry = old_expiry;
+    if (self->base != NULL)
+        kv_known_note(&self->known, found->fingerprint, record);
     return record;
 }
 
@@ -179,7 +256,7 @@ void kv_store_renew(struct kv_store *self, const struct kv_found *found, struct 
 
 struct span kv_store_stored(struct kv_store *self, struct span key)
 {
-    const struct kv_record *change = find_change(self, key, kv_tree_find(&self->active, key));
+    const struct kv_record *change = find_change(self, key);
     return change != NULL ? change->value : read_base(self, key);
 }
 
@@ -263,6 +340,9 @@ struct merge {
     smr_base_visit *visit;   /* the caller's */
     void *context;           /* for it */
     bool enough;             /* it said so */
+    uint64_t scanned_max;    /* of the store's scanned_bytes, once a pair is visited; 0: no limit */
+    bool has_visited;        /* one is */
+    bool is_cut;             /* the scan ended at that limit */
 };
 
 /* Asked of removed pairs, too: there may be many behind the range. */
@@ -274,10 +354,12 @@ static bool is_past(const struct merge *merge, struct span key)
 static void hand_on(struct merge *merge, struct span key, struct span value)
 {
     merge->store->scanned_bytes += KV_PAIR_WEIGHT + value.size;
-    if (!merge->all && kv_share_hides(&merge->store->share, key))
+    merge->enough = merge->is_cut =
+        merge->scanned_max != 0 && merge->store->scanned_bytes > merge->scanned_max && merge->has_visited;
+    if (merge->is_cut || (!merge->all && (kv_share_hides(&merge->store->share, key) || is_gone(merge->store, value))))
         return;
-    if (merge->all || !is_gone(merge->store, value))
-        merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
+    merge->has_visited = true;
+    merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
 }
 
 /* Visits the changes with keys before `limit`, or all of them. */
@@ -345,6 +427,14 @@ void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_
     scan(&(struct merge){.store = self, .visit = visit, .context = context}, bounds);
 }
 
+bool kv_store_scan_page(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context)
+{
+    struct merge merge = {
+        .store = self, .visit = visit, .context = context, .scanned_max = self->scanned_bytes + KV_PAGE_READ_BYTES};
+    scan(&merge, bounds);
+    return merge.is_cut;
+}
+
 void kv_store_scan_all(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context)
 {
     scan(&(struct merge){.store = self, .all = true, .visit = visit, .context = context}, bounds);
@@ -362,7 +452,7 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
 {
     if (self->base == NULL)
         return 0;
-    size_t bytes = self->active.room.taken;
+    size_t bytes = self->active.room.taken + self->active.values.taken;
     size_t paged = self->base->page_bytes == 0 ? 0 : self->active.paged_count;
     size_t least = (self->active.count - paged) * CHANGE_BYTES_MIN;
     size_t pages = paged == 0 ? 0 : paged * self->base->page_bytes + self->active.paged_bytes;
@@ -402,6 +492,7 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->frozen = self->active;
     self->active = (struct kv_tree){.is_brief = true};
     self->is_frozen = true;
+    self->known.epoch++;
     self->frozen_records = self->records;
     self->frozen_expiring = self->expiring;
     self->skipped = 0;
@@ -468,6 +559,7 @@ void kv_store_thaw(struct kv_store *self)
 {
     assert(self->is_frozen);
     self->is_frozen = false;
+    self->known.saved = self->known.epoch;
     self->skipped = 0; /* most were among the frozen changes */
     kv_tree_clear(&self->frozen);
 }
@@ -496,6 +588,7 @@ bool kv_store_unfreeze(struct kv_store *self)
         if (active == NULL)
             active = kv_tree_put(&self->active, NULL, change->key, change->value);
         active->old_expiry = change->old_expiry;
+        kv_known_note(&self->known, kv_known_fingerprint(&self->known, change->key), active);
     }
     kv_store_thaw(self);
     return true;

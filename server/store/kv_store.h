@@ -4,8 +4,9 @@
  *     frozen   changes that a checkpoint is writing down         the map before, immutable
  *     base     the state after the last checkpoint               smr/base.h; may be absent
  *
- * A read looks in this order and takes the first answer; a removed key stands in the maps as a value
- * of no bytes, which no real value has. So a restart loads nothing, and data may exceed memory. The
+ * A scan merges the three; a removed key stands in the maps as a value of no bytes, which no real value
+ * has. A lookup asks one hash table of the changed and recently written keys (server/store/kv_known.h),
+ * and then the base. So a restart loads nothing, and data may exceed memory. The
  * count, bytes and hash of all pairs are kept up to date on every change and are part of a
  * checkpoint's image.
  *
@@ -24,23 +25,28 @@
 #include "server/store/kv_deals.h"
 #include "server/store/kv_due.h"
 #include "server/store/kv_history.h"
+#include "server/store/kv_known.h"
 #include "server/store/kv_share.h"
 #include "server/store/kv_tree.h"
 #include "server/store/kv_undo.h"
 #include "smr/machine.h"
 #include "wire/kv/fill.h"
 
-enum { KV_PAIR_WEIGHT = 1024 }; /* to find and hash a pair takes as long as to read so many bytes */
+enum {
+    KV_PAIR_WEIGHT = 1024,           /* to find and hash a pair takes as long as to read so many bytes */
+    KV_PAGE_READ_BYTES = 4096 * 1024, /* of scanned_bytes; then a page with any pair ends, however small it is */
+};
 
 struct kv_store {
     const struct smr_base *base; /* NULL: memory only, nothing is ever frozen */
     struct kv_tree active;       /* changes since the last freeze; without a base: everything */
     struct kv_tree frozen;       /* changes being written down */
+    struct kv_known known;       /* with a base: finds the keys of both, and more; no part of the state */
     bool is_frozen;              /* there are some */
     uint64_t frozen_records;     /* `records` when they were frozen */
     uint64_t frozen_expiring;    /* `expiring` at that time */
     uint64_t skipped;            /* deletes in memory that scans have passed since then */
-    uint64_t scanned_bytes;      /* as in struct smr_summary */
+    uint64_t scanned_bytes;      /* as in struct smr_machine */
     uint64_t records;            /* pairs in all */
     uint64_t bytes;              /* of their keys and values */
     uint64_t hash_sum;           /* of their hashes, modulo 2^64 */
@@ -61,7 +67,7 @@ struct kv_store {
     struct buf *lent;            /* last value read from the base */
 };
 
-/* Empty, and the owner of all slots. */
+/* Empty, and the owner of all slots. With a base it draws a random secret for `known`. */
 void kv_store_init(struct kv_store *self, const struct smr_base *base);
 void kv_store_clear(struct kv_store *self);
 
@@ -97,8 +103,11 @@ struct kv_found {
     uint64_t expiry;                /* likewise; 0: none */
     uint64_t version;               /* likewise */
     const struct kv_record *active; /* its change in the active map; NULL: none is there */
+    struct kv_fingerprint fingerprint; /* of the key, if the store has a base */
 };
 
+/* These lookups will follow soon, at most SMR_PREFETCH_MAX. */
+void kv_store_prefetch(const struct kv_store *self, const struct smr_lookup *lookups, size_t count);
 /* reads: the value is wanted, and not just whether there is one. */
 struct kv_found kv_store_find(struct kv_store *self, struct span key, bool reads);
 /* Changes what was just found: a change that answers with what was there searches once. Copies both. A
@@ -115,7 +124,9 @@ struct span kv_store_stored(struct kv_store *self, struct span key);
 void kv_store_set(struct kv_store *self, struct span key, struct span value);
 /* Visits the pairs within the bounds until visit says false. In ascending order, a `to` without bytes means the end. */
 void kv_store_scan(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
-/* Likewise, but with the pairs that have expired, and foreign ones. */
+/* Likewise, but once it has visited a pair, it ends after reading KV_PAGE_READ_BYTES. Returns true if it ended so. */
+bool kv_store_scan_page(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
+/* As kv_store_scan, but with the pairs that have expired, and foreign ones. */
 void kv_store_scan_all(struct kv_store *self, const struct wire_bounds *bounds, smr_base_visit *visit, void *context);
 /* The same in ascending order. */
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,

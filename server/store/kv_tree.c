@@ -6,50 +6,10 @@
 #include "wire/base/buf.h"
 #include "wire/base/hash.h"
 
-enum {
-    INDEXED_FROM = 256,  /* records; a smaller tree stays in the cache */
-    BUCKETS = 64 * 1024, /* about as many as there are changes between two checkpoints */
-};
-
-static int record_compare(const struct kv_record *a, const struct kv_record *b)
-{
-    return span_compare(a->key, b->key);
-}
-
-/* Not the static ones: those want a macro __unused, which not every libbsd defines. */
-RB_PROTOTYPE(kv_tree_root, kv_record, link, record_compare)
-RB_GENERATE(kv_tree_root, kv_record, link, record_compare)
-
-/* The macros of the tree take no const root; looking up changes nothing. */
-static struct kv_tree_root *root_of(const struct kv_tree *self)
-{
-    return (struct kv_tree_root *)&self->root;
-}
-
-/* Returns the link to the key's record, or the end of its bucket. A client does not know the seed, so it cannot fill one bucket. */
-static struct kv_record **link_to(const struct kv_tree *self, struct span key)
-{
-    struct kv_record **link = &self->buckets[wire_hash_seeded(key, (uintptr_t)self->buckets) % BUCKETS];
-    while (*link != NULL && !span_equal((*link)->key, key))
-        link = &(*link)->chain;
-    return link;
-}
-
-static void add_to_index(struct kv_tree *self, struct kv_record *record)
-{
-    if (self->buckets != NULL) {
-        *link_to(self, record->key) = record;
-    } else if (self->is_brief && self->count == INDEXED_FROM) {
-        self->buckets = wire_calloc(BUCKETS, sizeof *self->buckets);
-        RB_FOREACH(record, kv_tree_root, &self->root)
-            *link_to(self, record->key) = record;
-    }
-}
-
 static struct kv_record *find(const struct kv_tree *self, struct span key)
 {
-    struct kv_record probe = {.key = key};
-    return self->buckets != NULL ? *link_to(self, key) : RB_FIND(kv_tree_root, root_of(self), &probe);
+    struct kv_record *floor = kv_btree_floor(self->root, key);
+    return floor != NULL && span_equal(floor->key, key) ? floor : NULL;
 }
 
 /* Takes a record into, or out of, what the map says about itself. */
@@ -75,9 +35,9 @@ static void count_out(struct kv_tree *self, const struct kv_record *record)
     self->hash_sum -= record->hash;
 }
 
-static void fill_value(struct kv_record *record, struct span value)
+/* at: has room for the value. */
+static void fill_value(struct kv_record *record, uint8_t *at, struct span value)
 {
-    uint8_t *at = record->bytes + record->key.size;
     if (value.size > 0)
         memcpy(at, value.data, value.size);
     record->value = span_of(at, value.size);
@@ -86,44 +46,58 @@ static void fill_value(struct kv_record *record, struct span value)
 
 static struct kv_record *record_new(struct kv_tree *self, struct span key, struct span value)
 {
-    size_t size = sizeof(struct kv_record) + key.size + value.size;
-    struct kv_record *record = self->is_brief ? kv_room_take(&self->room, size) : wire_alloc(size);
+    size_t size = sizeof(struct kv_record) + key.size;
+    struct kv_record *record = self->is_brief ? kv_room_take(&self->room, size) : wire_alloc(size + value.size);
     if (key.size > 0)
         memcpy(record->bytes, key.data, key.size);
-    record->chain = NULL;
     record->key = span_of(record->bytes, key.size);
-    fill_value(record, value);
+    fill_value(record, self->is_brief ? kv_room_take(&self->values, value.size) : record->bytes + key.size, value);
     return record;
+}
+
+/* Returns the place for a record's next value, or NULL if the record has to be replaced. */
+static uint8_t *place_for(struct kv_tree *self, const struct kv_record *record, size_t size)
+{
+    uint8_t *old = (uint8_t *)record->value.data;
+    if (size == record->value.size)
+        return old;
+    if (!self->is_brief)
+        return NULL;
+    kv_room_leave(old, record->value.size);
+    return kv_room_take(&self->values, size);
+}
+
+static void put_in(struct kv_tree *self, struct kv_record *record)
+{
+    record->previous = kv_btree_insert(&self->root, record);
+    assert(record->previous == NULL || !span_equal(record->previous->key, record->key));
+    struct kv_record **link = record->previous != NULL ? &record->previous->next : &self->first;
+    record->next = *link;
+    *link = record;
+    if (record->next != NULL)
+        record->next->previous = record;
+    count_in(self, record);
 }
 
 static void take_out(struct kv_tree *self, struct kv_record *record)
 {
+    assert(!self->is_brief);
     count_out(self, record);
-    RB_REMOVE(kv_tree_root, &self->root, record);
-    if (self->buckets != NULL)
-        *link_to(self, record->key) = record->chain;
-    if (self->is_brief)
-        kv_room_leave(record, sizeof *record + record->key.size + record->value.size);
-    else
-        free(record);
-}
-
-/* A tree is at most some forty levels deep. */
-static uint64_t free_all(struct kv_record *record)
-{
-    if (record == NULL)
-        return 0;
-    uint64_t count = 1 + free_all(RB_LEFT(record, link)) + free_all(RB_RIGHT(record, link));
+    kv_btree_remove(&self->root, record);
+    *(record->previous != NULL ? &record->previous->next : &self->first) = record->next;
+    if (record->next != NULL)
+        record->next->previous = record->previous;
     free(record);
-    return count;
 }
 
 void kv_tree_clear(struct kv_tree *self)
 {
-    uint64_t count = self->is_brief ? self->count : free_all(RB_ROOT(&self->root));
-    assert(count == self->count);
-    (void)count;
-    free(self->buckets);
+    for (struct kv_record *next; !self->is_brief && self->first != NULL; self->first = next) {
+        next = self->first->next;
+        free(self->first);
+    }
+    kv_btree_free(&self->root);
+    kv_room_clear(&self->values);
     kv_room_clear(&self->room);
     *self = (struct kv_tree){.is_brief = self->is_brief};
 }
@@ -135,27 +109,26 @@ const struct kv_record *kv_tree_find(const struct kv_tree *self, struct span key
 
 const struct kv_record *kv_tree_seek(const struct kv_tree *self, struct span key, bool after)
 {
-    struct kv_record probe = {.key = key};
-    const struct kv_record *record = RB_NFIND(kv_tree_root, root_of(self), &probe);
-    if (after && record != NULL && span_equal(record->key, key))
-        return kv_tree_next(record);
-    return record;
+    const struct kv_record *floor = kv_btree_floor(self->root, key);
+    if (floor == NULL)
+        return self->first;
+    return !after && span_equal(floor->key, key) ? floor : floor->next;
 }
 
 const struct kv_record *kv_tree_next(const struct kv_record *record)
 {
-    return RB_NEXT(kv_tree_root, NULL, (struct kv_record *)record);
+    return record->next;
 }
 
 const struct kv_record *kv_tree_seek_back(const struct kv_tree *self, struct span key, bool after)
 {
-    const struct kv_record *higher = kv_tree_seek(self, key, !after);
-    return higher != NULL ? kv_tree_previous(higher) : RB_MAX(kv_tree_root, root_of(self));
+    const struct kv_record *floor = kv_btree_floor(self->root, key);
+    return after && floor != NULL && span_equal(floor->key, key) ? floor->previous : floor;
 }
 
 const struct kv_record *kv_tree_previous(const struct kv_record *record)
 {
-    return RB_PREV(kv_tree_root, NULL, (struct kv_record *)record);
+    return record->previous;
 }
 
 void kv_tree_set(struct kv_tree *self, struct span key, struct span value)
@@ -166,19 +139,17 @@ void kv_tree_set(struct kv_tree *self, struct span key, struct span value)
 struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key, struct span value)
 {
     struct kv_record *record = (struct kv_record *)found; /* this map's, so it may change it */
-    if (record != NULL && record->value.size == value.size) {
+    uint8_t *place = record == NULL ? NULL : place_for(self, record, value.size);
+    if (place != NULL) {
         count_out(self, record);
-        fill_value(record, value);
+        fill_value(record, place, value);
         count_in(self, record);
         return record;
     }
     if (record != NULL)
         take_out(self, record);
     record = record_new(self, key, value);
-    const struct kv_record *twin = RB_INSERT(kv_tree_root, &self->root, record);
-    assert(twin == NULL);
-    count_in(self, record);
-    add_to_index(self, record);
+    put_in(self, record);
     return record;
 }
 

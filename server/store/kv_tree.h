@@ -1,7 +1,7 @@
 /* An ordered map from keys to values in memory: what a partition holds.
  *
- * A red-black tree (the BSD macros, bsd/sys/tree.h) of records, each one allocation: the node, then
- * the key's bytes, then the value's. The map keeps its own hash up to date on every change, so that
+ * A list of records in the order of their keys, and a B+tree that finds a place in it
+ * (server/store/kv_btree.h). The map keeps its own hash up to date on every change, so that
  * replicas can be compared at any time at no cost: the sum of one hash per record, which does not
  * depend on the order the records came in.
  *
@@ -10,28 +10,27 @@
 #ifndef MADKV_SERVER_KV_TREE_H
 #define MADKV_SERVER_KV_TREE_H
 
-#include <bsd/sys/tree.h>
+#include "server/store/kv_btree.h"
 #include "server/store/kv_room.h"
 #include "wire/base/span.h"
 
 struct kv_record {
-    RB_ENTRY(kv_record) link; /* its place in the tree */
-    struct kv_record *chain;  /* the next one in its bucket */
+    struct kv_record *next;     /* with the next higher key, or NULL */
+    struct kv_record *previous; /* with the next lower one, or NULL */
     uint64_t hash;            /* of key and value: this record's share of the map's hash */
     uint64_t old_expiry;      /* the owner's note: the key's expiry before this map changed it */
     struct span key;          /* points into bytes */
-    struct span value;        /* points into bytes, behind the key */
+    struct span value;        /* points behind the key, or into `values` of a brief map */
     uint8_t bytes[];          /* key, value */
 };
 
-RB_HEAD(kv_tree_root, kv_record);
-
 /* Zero-initialised is empty, and made to last. */
 struct kv_tree {
-    struct kv_tree_root root; /* the records by key */
-    bool is_brief;            /* it is cleared before long: records are in `room`, and those replaced stay there */
-    struct kv_room room;      /* its memory then */
-    struct kv_record **buckets; /* of a brief map with many records: a hash index, which saves most cache misses; or NULL */
+    struct kv_node *root;     /* the records by key */
+    struct kv_record *first;  /* the one with the lowest key */
+    bool is_brief;            /* it is cleared before long, and until then no record moves or leaves */
+    struct kv_room room;      /* its records then, close together for those who walk over them */
+    struct kv_room values;    /* and their values; replaced ones stay there */
     uint64_t count;           /* records */
     uint64_t paged_count;     /* of them, those that cost a checkpoint a page each (smr/base.h) */
     uint64_t paged_bytes;     /* of their values, which a checkpoint copies into pages of their own */
@@ -56,7 +55,7 @@ const struct kv_record *kv_tree_previous(const struct kv_record *record);
 void kv_tree_set(struct kv_tree *self, struct span key, struct span value);
 /* The same where what kv_tree_find says of the key is known: no second search. Returns the record. */
 struct kv_record *kv_tree_put(struct kv_tree *self, const struct kv_record *found, struct span key, struct span value);
-/* Was there one. */
+/* Was there one. The map must not be brief. */
 bool kv_tree_remove(struct kv_tree *self, struct span key);
 
 /* The hash of all records: equal for maps with the same content. */

@@ -15,6 +15,20 @@ static void charge(struct kv_view *view, size_t bytes)
         spoil(view, WIRE_READ_LOST);
 }
 
+/* Returns true if a pair with that expiry is still there in the view. */
+static bool is_alive(struct kv_store *store, uint64_t expiry)
+{
+    struct kv_view *view = store->view;
+    const struct wire_view *given = &view->given;
+    view->is_outdated |= expiry > given->alive_ms && expiry <= store->now_ms;
+    if (expiry == 0 || expiry > given->alive_ms)
+        return true;
+    if (expiry > given->gone_ms)
+        spoil(view, WIRE_READ_UNCERTAIN);
+    store->meets_end |= expiry > store->now_ms && expiry <= store->asked_ms;
+    return false;
+}
+
 /* Turns *stored from the key's present value into that of the view. Returns false if it has none. */
 static bool undo(struct kv_store *store, struct span key, struct span *stored)
 {
@@ -27,14 +41,7 @@ static bool undo(struct kv_store *store, struct span key, struct span *stored)
         *stored = entry->stored;
         view->is_outdated = true;
     }
-    const uint64_t expiry = kv_value_expiry(*stored);
-    view->is_outdated |= expiry > given->alive_ms && expiry <= store->now_ms;
-    if (expiry == 0 || expiry > given->alive_ms)
-        return stored->size > 0;
-    if (expiry > given->gone_ms)
-        spoil(view, WIRE_READ_UNCERTAIN);
-    store->meets_end |= expiry > store->now_ms && expiry <= store->asked_ms;
-    return false;
+    return is_alive(store, kv_value_expiry(*stored)) && stored->size > 0;
 }
 
 static bool changes_any(const struct kv_prepared *part, const struct wire_bounds *bounds)
@@ -63,11 +70,22 @@ static void look_for_parts(struct kv_store *store, const struct wire_bounds *bou
     }
 }
 
-bool kv_view_get(struct kv_store *store, struct span key, struct span *stored)
+struct kv_found kv_view_find(struct kv_store *store, struct span key, bool reads)
 {
+    struct kv_found found = {0};
     look_for_parts(store, &(struct wire_bounds){.from = key, .to = key});
-    *stored = kv_store_stored(store, key);
-    return undo(store, key, stored);
+    const bool has_changed = kv_undo_find(&store->undo, &store->view->given, key) != NULL;
+    if (has_changed || reads) {
+        if (!has_changed)
+            found.value = kv_store_stored(store, key);
+        found.is_there = undo(store, key, &found.value);
+        return found;
+    }
+    const bool meets_end = store->meets_end; /* the view's time counts, and not the present */
+    found = kv_store_find(store, key, false);
+    store->meets_end = meets_end;
+    found.is_there = is_alive(store, found.expiry) && found.bytes > 0;
+    return found;
 }
 
 /* --- ranges ----------------------------------------------------------------------------------- */

@@ -14,8 +14,9 @@ struct kv_view {
     bool is_outdated;           /* a key of the call has changed since, or has expired */
 };
 
-/* These use store->view, and are otherwise like kv_store_get and kv_store_scan. */
-bool kv_view_get(struct kv_store *store, struct span key, struct span *stored);
+/* These use store->view, and are otherwise like kv_store_find and kv_store_scan. A result has either
+ * its stored value, or its version and expiry. */
+struct kv_found kv_view_find(struct kv_store *store, struct span key, bool reads);
 void kv_view_scan(struct kv_store *store, const struct wire_bounds *bounds, smr_base_visit *visit,
                   void *context);
 

@@ -99,6 +99,8 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
 {
     struct applier *self = role;
     check(self);
+    if (self->has_gathered)
+        applier_answer_waiting(self, out);
     if (self->machine.base == NULL) {
         self->saved = self->applied; /* memory only: nothing is ever read back */
     } else {
@@ -117,7 +119,7 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
         report(self, now, out);
     else if (self->reported != self->applied || self->reported_saved != self->saved)
         report_progress(self, now, out);
-    self->scanned = smr_summarize(&self->machine).scanned_bytes; /* no call pays for the work above */
+    self->scanned = smr_scanned_bytes(&self->machine); /* no call pays for the work above */
     if (!applier_yields(self))
         self->step_scanned = 0;
     check(self);
@@ -227,6 +229,12 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
     applier_reach(self);
     self->counters.restores = self->applied > 0;
     return (struct smr_role){.ops = &applier_ops, .self = self};
+}
+
+void smr_applier_serve(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    ((struct applier *)applier.self)->serves = true;
 }
 
 const struct smr_counters *smr_applier_counters(struct smr_role applier)

@@ -7,10 +7,10 @@
  * checkpointer write them while it applies on; what is frozen is dropped once that is durable. A life
  * begins from the last checkpoint and replays only what came after it. While more than a bound is in no
  * checkpoint the API is told to put writes off, and past a second bound nothing is applied either: the log
- * has it. A batch also waits between two commands while the API has not taken their large answers. No such wait changes
- * what a command does.
+ * has it. A batch also waits between two commands while the API has not taken their large answers, and after
+ * commands that have read much. No such wait changes what a command does.
  *
- * A snapshot that lies ready is installed between two batches: from INSTALL to INSTALLED the applier
+ * A snapshot that lies ready replaces the state, with any part of a batch in it: from INSTALL to INSTALLED the applier
  * neither applies nor reads, since the base may be of one slot or the other; then it drops what it has in
  * memory and goes on from the new base. It never goes back: a snapshot that is not ahead is turned down.
  *
@@ -30,6 +30,9 @@
 
 /* Takes over the machine, and restores it from its base. */
 struct smr_role smr_applier_new(const struct smr_config *config, struct smr_machine machine);
+/* It is a replica's, and is woken at its deadline. So it may stop amid another replica's batch that reads much, to take
+ * other messages. Without this call such a batch is applied whole, as a tool that replays a log expects. */
+void smr_applier_serve(struct smr_role applier);
 
 /* For the simulator and tests. */
 const struct smr_counters *smr_applier_counters(struct smr_role applier);

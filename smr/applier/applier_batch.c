@@ -172,6 +172,26 @@ static void close_batch(struct applier *self, struct smr_out *out)
     buf_unref(&open->bytes);
 }
 
+/* Tells the machine of this command and of the next ones. */
+static void prefetch(const struct applier *self, struct wire_batch rest,
+                     struct wire_command command)
+{
+    enum {
+        LINE_BYTES = 64,
+        BODY_BYTES_MAX = 1024
+    }; /* the processor goes on through a longer one by itself */
+    struct span bodies[SMR_PREFETCH_MAX];
+    size_t count = 0;
+    do {
+        bodies[count++] = command.body;
+        for (size_t at = LINE_BYTES; at < command.body.size && at < BODY_BYTES_MAX;
+             at += LINE_BYTES)
+            __builtin_prefetch(command.body.data + at, 0, 2);
+    } while (count < SMR_PREFETCH_MAX && wire_batch_next(&rest, &command));
+    if (count > 1)
+        self->machine.ops->prefetch(self->machine.self, bodies, count);
+}
+
 /* A batch waits even after its last command, or batches of one command would never wait. A backup's
  * freeze is due at the end of its batch, so such a batch does not wait. */
 bool applier_apply_batch(struct applier *self, struct smr_out *out)
@@ -182,15 +202,19 @@ bool applier_apply_batch(struct applier *self, struct smr_out *out)
     assert(open->bytes != NULL && self->installing == 0);
     while (wire_batch_next(&open->rest, &command)) {
         struct smr_kept_answer answer = {.tag = command.tag};
+        if (open->moment.index % SMR_PREFETCH_MAX == 0 && self->machine.ops->prefetch != NULL)
+            prefetch(self, open->rest, command);
         open->has_empty_command |= wire_command_is_empty(&command);
         open->moment.features = self->features;
         answer.status = apply_command(self, &open->moment, &command, &answer.session, &answer.body);
         bool is_large = open->is_ours && applier_is_large(self, answer.body);
-        if (open->is_ours)
+        if (open->is_ours || self->serves)
             applier_count_scans(self);
-        open->has_yielded = open->is_ours && self->call_scanned > 0 && applier_yields(self);
+        open->has_yielded = self->call_scanned > 0 && applier_yields(self);
         if (open->is_ours)
             applier_answer(self, &command, &answer, out);
+        else
+            self->call_scanned = 0; /* no caller of this replica pays for it */
         applier_take_turn(self, out);
         buf_unref(&answer.body);
         open->moment.index++;

@@ -23,7 +23,7 @@ bool applier_has_room(const struct applier *self)
 
 void applier_count_scans(struct applier *self)
 {
-    uint64_t scanned = smr_summarize(&self->machine).scanned_bytes;
+    uint64_t scanned = smr_scanned_bytes(&self->machine);
     self->call_scanned = scanned > self->scanned ? scanned - self->scanned : 0;
     self->step_scanned += self->call_scanned;
     self->scanned = scanned;
@@ -97,13 +97,34 @@ static bool is_due(const struct applier *self, const struct waiting_read *read)
            !(read->scans && applier_yields(self));
 }
 
+static bool is_cold(const struct applier *self)
+{
+    return self->machine.base != NULL && self->machine.base->is_cold &&
+           self->machine.ops->prefetch != NULL;
+}
+
+/* Tells the machine of the next reads that are due, from index `at` on. Returns the index behind them. */
+static size_t prefetch(const struct applier *self, size_t at)
+{
+    struct span bodies[SMR_PREFETCH_MAX];
+    size_t count = 0;
+    for (; at < self->read_count && count < SMR_PREFETCH_MAX; at++)
+        if (is_due(self, &self->reads[at]))
+            bodies[count++] = buf_span(self->reads[at].body);
+    self->machine.ops->prefetch(self->machine.self, bodies, count);
+    return at;
+}
+
 void applier_answer_waiting(struct applier *self, struct smr_out *out)
 {
-    size_t left = 0;
+    size_t left = 0, prefetched = 0;
+    self->has_gathered = false;
     if (!may_read(self))
         return;
     for (size_t i = 0; i < self->read_count; i++) {
         struct waiting_read *read = &self->reads[i];
+        if (i >= prefetched && is_cold(self))
+            prefetched = prefetch(self, i);
         if (!is_due(self, read) || !answer_read(self, read, out))
             self->reads[left++] = *read;
         else
@@ -129,10 +150,13 @@ void applier_receive_read(struct applier *self, const struct wire_message *messa
                                 .body = message->payload};
     applier_note_read(self, buf_span(read.body));
     read.scans = applier_yields(self) && scans(self, &read);
-    if (is_due(self, &read) && may_read(self) && answer_read(self, &read, out))
+    const bool is_ready = is_due(self, &read) && may_read(self);
+    const bool gathers = is_ready && is_cold(self);
+    if (is_ready && !gathers && answer_read(self, &read, out))
         return;
     read.scans = scans(self, &read);
-    self->counters.reads_waited += read.after == read.index;
+    self->has_gathered |= gathers;
+    self->counters.reads_waited += read.after == read.index && !gathers;
     if (self->read_count == self->read_capacity) {
         self->read_capacity = self->read_capacity == 0 ? 16 : self->read_capacity * 2;
         self->reads = wire_realloc(self->reads, self->read_capacity * sizeof *self->reads);

@@ -5,8 +5,9 @@ static void keep_early(struct applier *self, const struct wire_message *message)
 {
     assert(message->chosen.slot > self->applied);
     wire_slot slot = message->chosen.slot;
-    struct early_slot *place = &self->early[slot % WIRE_WINDOW_SLOTS];
-    if (slot > self->applied + WIRE_WINDOW_SLOTS) {
+    struct early_slot *place = &self->early[slot % WIRE_FEED_SLOTS];
+    /* An applier that yields goes on at once, so it keeps all that the acceptor may feed. */
+    if (slot > self->applied + (applier_yields(self) ? WIRE_FEED_SLOTS : WIRE_WINDOW_SLOTS)) {
         self->counters.applier_gaps++;
         return; /* the acceptor feeds again from what APPLIED said last */
     }
@@ -14,12 +15,13 @@ static void keep_early(struct applier *self, const struct wire_message *message)
     *place = (struct early_slot){.slot = slot,
                                  .at = message->chosen.at,
                                  .made = message->chosen.made,
+                                 .is_behind = message->chosen.behind,
                                  .batch = buf_ref(message->payload)};
 }
 
 void applier_drop_early(struct applier *self)
 {
-    for (size_t i = 0; i < WIRE_WINDOW_SLOTS; i++)
+    for (size_t i = 0; i < WIRE_FEED_SLOTS; i++)
         buf_unref(&self->early[i].batch);
     buf_unref(&self->open.bytes);
 }
@@ -70,7 +72,7 @@ static void go_on(struct applier *self, struct smr_out *out)
 {
     if (!applier_apply_batch(self, out))
         return;
-    struct early_slot *place = &self->early[self->applied % WIRE_WINDOW_SLOTS];
+    struct early_slot *place = &self->early[self->applied % WIRE_FEED_SLOTS];
     assert(place->batch == NULL || place->slot == self->applied);
     buf_unref(&place->batch);
     applier_freeze_for_backup(self, self->now, out);
@@ -79,6 +81,7 @@ static void go_on(struct applier *self, struct smr_out *out)
 static void apply_next(struct applier *self, const struct early_slot *next, struct smr_out *out)
 {
     assert(next->batch != NULL);
+    self->is_behind = next->is_behind;
     if (next->at != 0)
         wire_histogram_add(&self->learn_us, self->now - (wire_time)next->at);
     self->timed_at = next->made != 0 ? (wire_time)next->made : self->now;
@@ -97,10 +100,10 @@ void applier_apply_early(struct applier *self, struct smr_out *out)
         if (self->machine.base != NULL)
             applier_checkpoint_if_due(self, self->now, out);
     }
-    const struct early_slot *next = &self->early[(self->applied + 1) % WIRE_WINDOW_SLOTS];
+    const struct early_slot *next = &self->early[(self->applied + 1) % WIRE_FEED_SLOTS];
     while (next->batch != NULL && may_open(self, next->batch)) {
         apply_next(self, next, out);
-        next = &self->early[(self->applied + 1) % WIRE_WINDOW_SLOTS];
+        next = &self->early[(self->applied + 1) % WIRE_FEED_SLOTS];
     }
     if (self->read_count > 0)
         applier_answer_waiting(self, out);
@@ -112,7 +115,7 @@ void applier_receive_chosen(struct applier *self, const struct wire_message *mes
     wire_slot slot = message->chosen.slot;
     if (slot <= self->applied || self->installing != 0)
         return; /* a duplicate, or the acceptor will send it again */
-    while (slot > self->applied + WIRE_WINDOW_SLOTS && applier_yields(self)) {
+    while (slot > self->applied + WIRE_FEED_SLOTS && applier_yields(self)) {
         self->step_scanned = 0; /* a longer step costs less than dropping this slot */
         applier_apply_early(self, out);
     }
@@ -121,14 +124,14 @@ void applier_receive_chosen(struct applier *self, const struct wire_message *mes
         return;
     }
     if (!may_open(self, message->payload)) {
-        self->counters.applies_put_off += self->freeze_until == 0;
+        self->counters.applies_put_off += self->freeze_until == 0 && !applier_yields(self);
         keep_early(self, message);
         return;
     }
-    self->is_behind = message->chosen.behind;
     apply_next(self,
                &(struct early_slot){.at = message->chosen.at,
                                     .made = message->chosen.made,
+                                    .is_behind = message->chosen.behind,
                                     .batch = message->payload},
                out);
     applier_apply_early(self, out);

@@ -29,6 +29,7 @@ struct early_slot {
     wire_slot slot;    /* which */
     uint64_t at;       /* as CHOSEN said ... */
     uint64_t made;     /* ... likewise */
+    bool is_behind;    /* ... likewise */
     struct buf *batch; /* NULL: an empty place */
 };
 
@@ -87,17 +88,17 @@ struct applier {
     wire_slot applied;      /* all slots up to it are in the state */
     struct open_batch open; /* the next slot, if a part of it is in the state, too */
     wire_slot foreign;      /* last applied slot that this process may not have proposed */
-    struct early_slot early[WIRE_WINDOW_SLOTS]; /* by slot modulo size; none is further ahead */
-    wire_slot reported;                         /* last APPLIED sent */
-    size_t unreported_bytes;                    /* of batches applied since */
-    wire_time flush;                            /* see smr/config.h */
-    wire_time company;                          /* see smr/config.h */
-    wire_slot saved;                            /* all slots up to it are in a durable checkpoint */
-    wire_slot reported_saved;                   /* as the last APPLIED said */
-    struct smr_checkpointing checkpointing;     /* when to begin one */
-    size_t log_bytes;                           /* of batches applied since the last freeze */
-    uint8_t replica_count;                      /* r */
-    bool froze;                                 /* a checkpoint was begun in this life */
+    struct early_slot early[WIRE_FEED_SLOTS]; /* by slot modulo size; none is further ahead */
+    wire_slot reported;                       /* last APPLIED sent */
+    size_t unreported_bytes;                  /* of batches applied since */
+    wire_time flush;                          /* see smr/config.h */
+    wire_time company;                        /* see smr/config.h */
+    wire_slot saved;                          /* all slots up to it are in a durable checkpoint */
+    wire_slot reported_saved;                 /* as the last APPLIED said */
+    struct smr_checkpointing checkpointing;   /* when to begin one */
+    size_t log_bytes;                         /* of batches applied since the last freeze */
+    uint8_t replica_count;                    /* r */
+    bool froze;                               /* a checkpoint was begun in this life */
     bool is_behind;              /* many slots are chosen that are still to be applied */
     bool awaits_flush;           /* the next checkpoint is frozen, and waits for the own log */
     struct buf *image;           /* of the checkpoint being written; NULL: none is */
@@ -109,52 +110,54 @@ struct applier {
     uint64_t spare;              /* free bytes in the base's file beyond that need */
     struct smr_base_space space; /* as of then; all 0 if the base has no file */
     struct applier_limit reported_limit; /* as the last APPLIED said */
-    uint64_t saved_live;        /* the machine's live_bytes in the last durable checkpoint ... */
-    uint64_t frozen_live;       /* ... and in the one being written */
-    bool has_shrunk;            /* the base could give disk space back after a checkpoint */
-    bool in_a_hurry;            /* the disk has little room: begin a checkpoint now */
-    bool refused;               /* the last checkpoint found no room */
-    bool is_idle;               /* the checkpointer has answered the last request */
-    uint64_t attempt;           /* the number of that request */
-    wire_slot frozen;           /* the slot of the checkpoint being written */
-    size_t frozen_bytes;        /* its changed bytes */
-    size_t image_size;          /* of the last checkpoint's image */
-    wire_time retry;            /* when to request that checkpoint again */
-    wire_slot installing;       /* the snapshot that becomes the base just now; 0: none */
-    wire_time install_retry;    /* when to repeat INSTALL */
-    bool pressed;               /* the API was told to refuse writes */
-    bool starved;               /* the reason: the disk is too full for a larger checkpoint */
-    bool reads_first;           /* reads had the first turn when the API last made room */
-    uint64_t scanned;           /* the machine's scanned_bytes, as it last said */
-    uint64_t step_scanned;      /* of them, in this step */
-    uint64_t call_scanned;      /* of them, for the call whose result is next */
-    wire_time gap;              /* between two writes, as the API was told; 0: none */
-    uint64_t frozen_commands;   /* counters.applied_commands at the last freeze */
-    wire_time checkpoint_took;  /* the last one */
-    wire_time index_at;         /* the machine reads nothing more into its index before */
-    wire_time pressed_at;       /* when the API was last told */
-    wire_time chore_due;        /* when the next chore is due; WIRE_NEVER: there is none */
-    uint64_t divisions;         /* the machine's count when DIVISION was last sent */
-    wire_time divided_at;       /* when that was */
-    wire_slot chore_slot;       /* `applied` when the last chore was requested */
-    size_t session_count_max;   /* see smr/config.h */
-    const char *broken;         /* why this process cannot go on; NULL: it can */
-    wire_time report_deadline;  /* when to repeat APPLIED: a full queue may have dropped it */
-    struct waiting_read *reads; /* in order of arrival */
-    size_t read_count;          /* how many */
-    size_t read_capacity;       /* room at reads */
-    uint64_t given;             /* bytes of answers, in this life ... */
-    uint64_t taken;             /* ... of them, those that the API has taken */
-    size_t untaken_max;         /* see smr/config.h */
-    wire_time given_at;         /* the last of them that found room was given */
-    wire_time busy_until;       /* until then, clients other than watchers count as active */
-    wire_time watch_turn;       /* no watch is woken before */
-    uint64_t watch_work;        /* the machine's for watches, as it last said */
-    struct wire_writer answer;  /* scratch */
-    wire_time now;              /* of the message at hand; results carry it */
-    wire_time frozen_at;        /* when the checkpoint being written was begun */
-    wire_time saved_at;         /* when the last one became durable; 0: none in this life */
-    struct wire_histogram learn_us;      /* stage of a call: from chosen to here */
+    uint64_t saved_live;     /* the machine's live_bytes in the last durable checkpoint ... */
+    uint64_t frozen_live;    /* ... and in the one being written */
+    bool has_shrunk;         /* the base could give disk space back after a checkpoint */
+    bool in_a_hurry;         /* the disk has little room: begin a checkpoint now */
+    bool refused;            /* the last checkpoint found no room */
+    bool is_idle;            /* the checkpointer has answered the last request */
+    uint64_t attempt;        /* the number of that request */
+    wire_slot frozen;        /* the slot of the checkpoint being written */
+    size_t frozen_bytes;     /* its changed bytes */
+    size_t image_size;       /* of the last checkpoint's image */
+    wire_time retry;         /* when to request that checkpoint again */
+    wire_slot installing;    /* the snapshot that becomes the base just now; 0: none */
+    wire_time install_retry; /* when to repeat INSTALL */
+    bool pressed;            /* the API was told to refuse writes */
+    bool starved;            /* the reason: the disk is too full for a larger checkpoint */
+    bool reads_first;        /* reads had the first turn when the API last made room */
+    bool serves;             /* see smr_applier_serve */
+    bool has_gathered;     /* reads wait for the end of this step, to wait for the disk together */
+    uint64_t scanned;      /* the machine's scanned_bytes, as it last said */
+    uint64_t step_scanned; /* of them, in this step */
+    uint64_t call_scanned; /* of them, for the call whose result is next */
+    wire_time gap;         /* between two writes, as the API was told; 0: none */
+    uint64_t frozen_commands;       /* counters.applied_commands at the last freeze */
+    wire_time checkpoint_took;      /* the last one */
+    wire_time index_at;             /* the machine reads nothing more into its index before */
+    wire_time pressed_at;           /* when the API was last told */
+    wire_time chore_due;            /* when the next chore is due; WIRE_NEVER: there is none */
+    uint64_t divisions;             /* the machine's count when DIVISION was last sent */
+    wire_time divided_at;           /* when that was */
+    wire_slot chore_slot;           /* `applied` when the last chore was requested */
+    size_t session_count_max;       /* see smr/config.h */
+    const char *broken;             /* why this process cannot go on; NULL: it can */
+    wire_time report_deadline;      /* when to repeat APPLIED: a full queue may have dropped it */
+    struct waiting_read *reads;     /* in order of arrival */
+    size_t read_count;              /* how many */
+    size_t read_capacity;           /* room at reads */
+    uint64_t given;                 /* bytes of answers, in this life ... */
+    uint64_t taken;                 /* ... of them, those that the API has taken */
+    size_t untaken_max;             /* see smr/config.h */
+    wire_time given_at;             /* the last of them that found room was given */
+    wire_time busy_until;           /* until then, clients other than watchers count as active */
+    wire_time watch_turn;           /* no watch is woken before */
+    uint64_t watch_work;            /* the machine's for watches, as it last said */
+    struct wire_writer answer;      /* scratch */
+    wire_time now;                  /* of the message at hand; results carry it */
+    wire_time frozen_at;            /* when the checkpoint being written was begun */
+    wire_time saved_at;             /* when the last one became durable; 0: none in this life */
+    struct wire_histogram learn_us; /* stage of a call: from chosen to here */
     struct wire_histogram checkpoint_us; /* from freezing a state to its being durable */
     struct smr_events events;            /* what happened lately */
     struct smr_steps steps;              /* of this thread */

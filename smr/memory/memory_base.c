@@ -392,9 +392,19 @@ static void memory_view_close(void *view)
     release(view);
 }
 
+/* A test may call this base cold. */
+static void memory_prefetch(void *self, const struct smr_lookup *lookups, size_t count)
+{
+    (void)self;
+    assert(count <= SMR_PREFETCH_MAX);
+    for (size_t i = 0; i < count; i++)
+        assert(lookups[i].key.size <= WIRE_KEY_BYTES_MAX);
+}
+
 static const struct smr_base_ops memory_ops = {
     .get = memory_get,
     .weigh = memory_weigh,
+    .prefetch = memory_prefetch,
     .scan = memory_scan,
     .scan_reverse = memory_scan_reverse,
     .scan_expiries = memory_scan_expiries,

@@ -5,6 +5,8 @@ RUNS = "actors/storage/expiry/expiry_runs.c"
 STORE = "server/store/kv_store.c"
 SWEEP = "server/machine/kv_sweep.c"
 CHECK = "server/machine/kv_check.c"
+KNOWN = "server/store/kv_known.c"
+EXPIRING = "server/store/kv_expiring.c"
 
 GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
     ("older programs get an expiry index", WRITE, "WIRE_RECORD_FORMAT_EXPIRIES", "0", "unit-expiries"),
@@ -23,6 +25,20 @@ GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
     ("refill omits unsaved keys", SWEEP, "add_unsaved(store, &store->active);", "", "unit-kv"),
     ("refill omits a key that kept its TTL", STORE, "expiry != 0 || found->expiry != 0", "expiry != found->expiry",
      "unit-kv"),
+    ("table evicts unsaved keys", KNOWN, " || kv_known_change(self, entry) != NULL", "", "unit-kv"),
+    ("table evicts busy keys", KNOWN, "entry->is_used = true;", "entry->is_used = false;", "unit-kv"),
+    ("grown table hides changes from gets", KNOWN, "bucket->epoch = old[i].epoch;", "", "unit-kv"),
+    ("table outlives a snapshot", STORE, "    kv_known_clear(&self->known);\n", "", "unit-kv"),
+    ("table misses a failed checkpoint", STORE,
+     "kv_known_note(&self->known, kv_known_fingerprint(&self->known, change->key), active);", "", "unit-kv"),
+    ("write changes a frozen record", STORE, "entry->epoch == self->known.epoch ? change : NULL", "change", "unit-kv"),
+    ("renewal trusts an index that dropped keys", SWEEP, "return self->refill == KV_REFILL_DONE ? store->due.dropped",
+     "return self->refill == KV_REFILL_DONE ? UINT64_MAX", "unit-kv"),
+    ("renewal omits frozen keys", EXPIRING, "add_unsaved(page, store, &store->frozen, after);", "", "unit-kv"),
+    ("renewal skips the rest of a full list", EXPIRING, "page->end = page->entries[page->count - 1];", "", "unit-kv"),
+    ("page reads without a bound", STORE, " + KV_PAGE_READ_BYTES};", " + UINT32_MAX};", "unit-kv"),
+    ("gathered reads wait for the next batch", "smr/applier/applier_reads.c", "self->has_gathered |= gathers;", "",
+     "unit-smr"),
     ("sweeps outrun checkpoints", SWEEP, "waits = store->is_frozen", "waits = false", "unit-kv"),
     ("effect takes a guard's head for the value", CHECK, "(reads && before->lacks_value)", "false", "unit-kv"),
     ("renewal drops the value", CHECK, "look(store, effect->key, true, before);", "", "unit-kv"),

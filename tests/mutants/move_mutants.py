@@ -43,7 +43,7 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
      "move->tags != share->now.tags && ", "false && ", MOVE),
     # --- what clients see -------------------------------------------------------------------------------------
     ("move: scans show foreign pairs", "server/store/kv_store.c",
-     "!merge->all && kv_share_hides(&merge->store->share, key)", "false", MOVE),
+     "kv_share_hides(&merge->store->share, key)", "false", MOVE),
     ("move: a scan may name any share", "server/store/kv_share.c",
      "share == self->hash || share == WIRE_SHARE_ANY", "true", MOVE),
     ("move: an older client's scan is answered", "server/store/kv_share.c",

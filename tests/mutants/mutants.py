@@ -959,7 +959,7 @@ MUTANTS = [
      "found.bytes > 0 && !found.is_there && ", "found.bytes > 0 && ", "unit-kv"),
     ("log time lost in a snapshot", "server/store/kv_store.c",
      "    self->now_ms = read.now_ms;\n", "", "unit-kv"),
-    ("expired pair found by a write", "server/store/kv_store.c", " && !is_gone(self, smr_weight_head(&weight))", "",
+    ("expired pair found by a write", "server/store/kv_store.c", " && !has_expired(self, found.expiry)", "",
      "unit-kv"),
     ("life of a pair outlives its overwriting", "server/store/kv_store.c", "expiry != 0 || found->expiry != 0",
      "expiry != 0", "unit-kv"),

@@ -99,6 +99,17 @@ static void add_conductor(struct sim *sim, struct sim_node *node, const struct s
         mover_bound_own_wait(conductor_mover(node->conductor), 2);
 }
 
+/* Each life of a server has other caches, since no answer may depend on them. */
+static void shrink_caches(struct sim_node *node, uint64_t seed)
+{
+    static const size_t due_bytes[] = {400, 2000, (size_t)WIRE_DUE_BYTES_MAX};
+    struct wire_random random = {seed};
+    const size_t known_max = (size_t)1 << wire_random_below(&random, 8);
+    kv_machine_shrink_caches(node->machine, seed, known_max,
+                             due_bytes[wire_random_below(&random, 3)]);
+    node->dir.base.is_cold = wire_random_below(&random, 3) == 0;
+}
+
 static void make_server(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
     node->dir.identity.group = node->group;
@@ -108,6 +119,7 @@ static void make_server(struct sim *sim, struct sim_node *node, struct smr_confi
     config->is_elastic = sim_has_managers(sim) && !node->old;
     config->conducts = config->is_elastic ? founding.partitions : 0;
     node->machine = kv_machine_found(&node->dir.base, &founding);
+    shrink_caches(node, config->seed);
     sim_mirrors_start_node(sim, node, node->machine);
     if (node->old) {
         config->timing.chain_lease = SMR_CHAIN_LEASE_MAX;

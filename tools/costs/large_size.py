@@ -28,9 +28,10 @@ STEADY = {"load": {Count.WRITTEN, Count.MEMORY},  # the other counts do not repe
 
 
 def of_disk(pid: int) -> dict[Count, int]:
-    """The applier answers reads, so its major page faults are waits of clients."""
+    """The applier answers reads, so its major page faults and those of its helpers are waits of clients."""
     faults = [int(processes.read(f"{thread}/stat").rpartition(")")[2].split()[9])
-              for thread in glob.glob(f"/proc/{pid}/task/*") if processes.read(f"{thread}/comm") == "applier\n"]
+              for thread in glob.glob(f"/proc/{pid}/task/*")
+              if processes.read(f"{thread}/comm") in ("applier\n", "prefetch\n")]
     require(faults, "the server has no thread named applier")
     return {Count.WAITS: sum(faults), Count.READ: processes.number_of(pid, "io", "read_bytes")}
 

@@ -203,6 +203,16 @@ enum wire_error wire_check_decode(struct span bytes, struct wire_check *check)
                                                                             : WIRE_MALFORMED;
 }
 
+struct span wire_check_first_key(struct span bytes)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    wire_read_array(&in);
+    if (wire_read_array(&in) == 0) /* no guards */
+        wire_read_array(&in);
+    wire_read_uint(&in, UINT8_MAX);
+    return wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
+}
+
 /* --- the answer ------------------------------------------------------------------------------- */
 
 bool wire_guard_holds(const struct wire_guard *guard, const struct wire_item *item)

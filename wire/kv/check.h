@@ -95,6 +95,8 @@ bool wire_check_needs_ranges(const struct wire_check *check);
 void wire_check_encode(const struct wire_check *check, struct wire_writer *out);
 /* Also MALFORMED where wire_check_fault finds something. Spans point into bytes. */
 enum wire_error wire_check_decode(struct span bytes, struct wire_check *check);
+/* Returns its first key, or no bytes, without decoding the rest. */
+struct span wire_check_first_key(struct span bytes);
 
 /* The outcome. HELD comes with an item for each effect, NOT_HELD with one for each guard, the
  * others with none. Only HELD changes anything. The failed guard's item has the current value, so a

@@ -31,14 +31,22 @@ const struct wire_kv_operation wire_kv_operations[WIRE_KV_OPS] = {
 
 static_assert(WIRE_KV_OPS <= WIRE_KV_ANY, "an op leaves the bit WIRE_KV_ANY free");
 
-/* Looks at every byte, so that compilers make vectors of it: values are long, and almost all are fine. */
+static uint8_t is_no_text(uint8_t c)
+{
+    return (uint8_t)((c == ' ') | (c == 0) | ((uint8_t)(c - '\t') <= '\r' - '\t'));
+}
+
+/* Looks at every byte, so that compilers make vectors of it: values are long, and almost all are fine. The last block
+ * overlaps the one before, which spares a key the loop over single bytes. */
 bool wire_kv_is_text(struct span bytes)
 {
+    enum { BLOCK = 16 };
     uint8_t bad = 0;
-    for (size_t i = 0; i < bytes.size; i++) {
-        uint8_t c = bytes.data[i];
-        bad |= (uint8_t)((c == ' ') | (c == 0) | ((uint8_t)(c - '\t') <= '\r' - '\t'));
-    }
+    const size_t whole = bytes.size < BLOCK ? bytes.size : (bytes.size - 1) / BLOCK * BLOCK;
+    for (size_t i = 0; i < whole; i++)
+        bad |= is_no_text(bytes.data[i]);
+    for (size_t i = 0; bytes.size >= BLOCK && i < BLOCK; i++)
+        bad |= is_no_text(bytes.data[bytes.size - BLOCK + i]);
     return bad == 0 && bytes.size > 0;
 }
 
@@ -292,6 +300,17 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         return WIRE_MALFORMED;
     *call = read;
     return WIRE_OK;
+}
+
+struct span wire_kv_first_key(struct span body)
+{
+    const enum wire_kv_op op = wire_kv_op_of(body);
+    struct wire_reader in = wire_reader_of(body);
+    wire_read_array(&in);
+    wire_read_uint(&in, UINT8_MAX);
+    if (op == WIRE_KV_CHECK || op == WIRE_KV_LOOK)
+        return wire_check_first_key(wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX));
+    return wire_kv_has_one_key(op) ? wire_read_bin(&in, WIRE_KEY_BYTES_MAX) : span_of(NULL, 0);
 }
 
 static bool answers_value(enum wire_kv_op op)

@@ -147,6 +147,10 @@ enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call
 /* Likewise; of CHECK and LOOK it also fills in what the body says, of TRY and DECIDE the partition's own part. */
 enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call *call, struct wire_check *check);
 
+/* Returns the key of a call with one key, or the first key of a CHECK or LOOK; else no bytes. Takes any bytes, and does not
+ * check the rest of them. */
+struct span wire_kv_first_key(struct span body);
+
 /* The keys of a SWEEP that decodes, one after the other; false at the end. */
 bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key);
 

@@ -34,6 +34,14 @@ void read_ahead_value(struct span bytes)
         advise(bytes.data, bytes.size);
 }
 
+void read_ahead_wait(struct span bytes)
+{
+    const size_t first = PAGE_BYTES_MIN - (uintptr_t)bytes.data % PAGE_BYTES_MIN;
+    if (bytes.size > first)
+        advise(bytes.data + first, bytes.size - first);
+    (void)*(const volatile uint8_t *)bytes.data;
+}
+
 /* The clock spares a scan over cached pages the system call. */
 static bool has_waited(struct read_ahead *self)
 {

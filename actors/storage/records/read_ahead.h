@@ -11,6 +11,8 @@
 
 /* Call it before reading all of these bytes. */
 void read_ahead_value(struct span bytes);
+/* Waits for the page of the first of these bytes, and asks for the other pages. */
+void read_ahead_wait(struct span bytes);
 
 /* One scan, in one thread. Zero-initialised: it has not begun. */
 struct read_ahead {

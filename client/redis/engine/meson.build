@@ -12,5 +12,5 @@ engine_sources = files(
   'child/child_import.c', 'child/child_memory.c', 'child/program.c',
   'links/front.c', 'links/link.c', 'links/password.c', 'links/relay.c', 'links/relay_connections.c', 'links/uplink.c',
   'transfer/export.c', 'transfer/import.c', 'transfer/source.c', 'transfer/transfer.c',
-  'engine.c', 'memory.c', 'settings.c',
+  'engine.c', 'settings.c',
 )

@@ -12,7 +12,7 @@
 
 #include "actors/net/socket.h"
 #include "client/redis/engine/child/keeper.h"
-#include "client/redis/engine/memory.h"
+#include "wire/cli/memory.h"
 #include "client/redis/engine/rules/role.h"
 #include "wire/cli/say.h"
 #include "wire/net/port.h"

@@ -8,7 +8,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -682,56 +681,4 @@ TEST(test_base_that_is_wiped_is_empty)
     struct base *lmdb = base_open_good();
     base_assert_value(base_interface(lmdb), "k1", NULL);
     base_close(&lmdb);
-}
-
-/* Returns how many pages of the file are in the page cache. */
-static size_t cached_pages(int file)
-{
-    const size_t bytes = (size_t)lseek(file, 0, SEEK_END);
-    const size_t pages = bytes / (size_t)sysconf(_SC_PAGESIZE);
-    unsigned char *states = wire_alloc(pages + 1);
-    void *map = mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0);
-    size_t count = 0;
-    ck_assert_int_eq(mincore(map, bytes, states), 0);
-    for (size_t i = 0; i < pages; i++)
-        count += states[i] & 1;
-    munmap(map, bytes);
-    free(states);
-    return count;
-}
-
-static void assert_gets_read_few_pages(int file, unsigned records)
-{
-    enum { GETS = 10, PAGES_OF_A_GET = 4 }; /* the kernel's default is 32 around each fault */
-    struct base *lmdb = base_open_good();
-    const struct smr_base *base = base_interface(lmdb);
-    const size_t before = cached_pages(file);
-    for (unsigned i = 0; i < GETS; i++) {
-        char key[TEXT_BYTES];
-        snprintf(key, sizeof key, "k%u", i * records / GETS);
-        struct buf *value = base->ops->get(base->self, span_text(key));
-        ck_assert_ptr_nonnull(value);
-        buf_unref(&value);
-    }
-    ck_assert_uint_le(cached_pages(file), before + GETS * PAGES_OF_A_GET);
-    base_close(&lmdb);
-}
-
-TEST(test_cold_get_reads_only_the_pages_of_its_pair)
-{
-    enum { RECORDS = 4000 };
-    char path[sizeof base_directory + sizeof "/state/data.mdb"];
-    struct base *lmdb = base_open_good();
-    ck_assert_int_eq(save_bytes(base_interface(lmdb), RECORDS, 1000, "cold"), WIRE_OK);
-    base_close(&lmdb);
-    snprintf(path, sizeof path, "%s/state/data.mdb", base_directory);
-    const int file = open(path, O_RDONLY | O_CLOEXEC);
-    ck_assert_int_eq(fdatasync(file), 0);
-    const size_t written = cached_pages(file);
-    ck_assert_int_eq(posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED), 0);
-    if (cached_pages(file) > written / 2)
-        test_skip("the file system of /tmp keeps its files in memory");
-    else
-        assert_gets_read_few_pages(file, RECORDS);
-    close(file);
 }

@@ -7,6 +7,7 @@ actors_test_exe = executable(
   'base_damage_test.c',
   'base_stand.c',
   'base_test.c',
+  'cold_test.c',
   'compaction_test.c',
   'convert_test.c',
   'dead_reader.c',

@@ -1,6 +1,6 @@
 unit_server_pure = only_threads ? [] : files(
   'conductor_stand.c', 'test_conductor.c', 'test_courier.c', 'test_joiner.c', 'test_kv_check.c', 'test_kv_checkpoint.c', 'test_kv_deals.c', 'test_kv_expiry.c', 'test_kv_fill.c', 'test_kv_frees.c', 'test_kv_machine.c', 'test_kv_move.c', 'test_kv_renewal.c', 'test_kv_operations.c', 'test_kv_room.c', 'test_kv_store.c',
-  'test_activity.c', 'test_kv_locks.c', 'test_kv_range.c', 'test_kv_transaction.c', 'test_kv_tree.c', 'test_kv_watch.c', 'test_mover.c', 'test_parts.c', 'test_probe.c', 'test_topology.c', 'two_machines.c',
+  'test_activity.c', 'test_kv_known.c', 'test_kv_locks.c', 'test_kv_range.c', 'test_kv_transaction.c', 'test_kv_tree.c', 'test_kv_watch.c', 'test_mover.c', 'test_parts.c', 'test_probe.c', 'test_topology.c', 'two_machines.c',
 )
 unit_server = executable('unit-server', unit_server_pure, 'test_kv_threads.c',
                          dependencies: [support_dep, server_dep, client_core_dep, actors_dep, threads_dep, check_dep])

@@ -1,6 +1,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "server/machine/kv_machine.h"
+#include "server/store/kv_store.h"
+#include "server/store/kv_value.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
 #include "wire/log/feature.h"
@@ -549,5 +551,28 @@ TEST(test_kv_machine_figures_follow_the_calls)
     ck_assert_uint_eq(figure_of(machine, "kv.get_calls"), 1);
     ck_assert_uint_eq(figure_of(machine, "kv.scan_calls"), 0);
     ck_assert_uint_eq(figure_of(machine, "kv.wrong_group_calls"), 0);
+    end(machine);
+}
+
+/* Values of 1 MiB are left out of the page, or have expired. */
+TEST_LOOP(test_kv_machine_ends_a_page_by_what_it_reads, 0, 2)
+{
+    static const uint8_t value[WIRE_VALUE_BYTES_MAX] = {1};
+    struct smr_machine machine = kv_machine_new(0, 1);
+    struct kv_store *store = (struct kv_store *)kv_machine_store(machine);
+    struct wire_writer answer = {0}, stored = {0};
+    bool more;
+    put(machine, span_text("a"), span_text("small"));
+    for (uint8_t key = 'b'; key < 'z'; key++)
+        kv_store_set(store, span_of(&key, 1),
+                     kv_value_store(&(struct kv_head){.expiry = (uint64_t)_i}, span_of(value, sizeof value), &stored));
+    store->now_ms = 1;
+    const struct wire_kv_call call = {WIRE_KV_SCAN, span_text("a"), span_text("z"), .keys_only = true};
+    ck_assert_int_eq(call_machine(machine, &call, &answer), WIRE_STATUS_OK);
+    struct wire_reader page = wire_kv_page_open(wire_writer_span(&answer), &more);
+    ck_assert(more && wire_kv_page_next(&page, &(struct span){0}, &(struct span){0}));
+    ck_assert_uint_le(store->scanned_bytes, KV_PAGE_READ_BYTES + 2 * sizeof value);
+    wire_writer_free(&answer);
+    wire_writer_free(&stored);
     end(machine);
 }

@@ -400,13 +400,50 @@ TEST(test_renewal_counts_no_late_step_and_no_earlier_page)
     ck_assert_uint_gt(shown[TARGET].bookmark.renewed_ms, 0);
 }
 
+/* Returns how many pairs the renewal copies. */
+static int renew_all(void)
+{
+    int count = 0;
+    while (shown[TARGET].bookmark.renewed_ms < two_store(SOURCE)->now_ms + WIRE_RENEW_AHEAD_MS) {
+        struct buf *bytes = read_page(20000);
+        struct wire_copy page;
+        ck_assert_int_eq(wire_copy_decode(buf_span(bytes), &page), WIRE_OK);
+        struct wire_reader pairs = wire_reader_of(page.page.pairs);
+        while (wire_moved_pair_next(&pairs, &(struct wire_moved_pair){0}))
+            count++;
+        copy(bytes);
+    }
+    return count;
+}
+
+/* Half of the pairs are saved, and a third expire too late. The index in memory holds few. */
+TEST(test_renewal_copies_each_due_pair_once_within_the_budget_of_the_index)
+{
+    enum { COUNT = 6000, DUE_BYTES = 10000 };
+    for (int i = 0; i < COUNT; i++) {
+        if (i == COUNT / 2) {
+            two_restart(SOURCE);
+            kv_machine_shrink_caches(sides[SOURCE].machine, 1, 16, DUE_BYTES);
+        }
+        put_for(SOURCE, two_key(true, i),
+                i % 3 == 0 ? 2UL * WIRE_RENEW_AHEAD_MS : 5000 + (uint64_t)i % 7);
+    }
+    two_chore(SOURCE);
+    begin();
+    copy_all();
+    renew();
+    ck_assert_int_eq(renew_all(), COUNT - COUNT / 3);
+    two_chore(SOURCE);
+    ck_assert_uint_le(two_store(SOURCE)->due.bytes, DUE_BYTES);
+}
+
 TEST(test_renewal_waits_until_a_restarted_source_has_listed_its_expiries)
 {
     put_for(SOURCE, MOVES, 100);
     begin();
     copy_all();
     renew();
-    two_restart(SOURCE);
+    two_restart_without_index(SOURCE);
     copy(read_page(1));
     ck_assert_uint_eq(shown[TARGET].bookmark.renewed_ms, 0);
     two_chore(SOURCE);

@@ -102,22 +102,56 @@ TEST(test_kv_tree_digest_tells_key_from_value)
     kv_tree_clear(&other);
 }
 
-/* So many keys share buckets of the index. */
-TEST(test_kv_tree_with_an_index_has_what_one_without_has)
+TEST(test_kv_tree_that_is_brief_has_what_a_lasting_one_has)
 {
     struct kv_tree brief = {.is_brief = true}, plain = {0};
     struct wire_random random = {1};
     for (int i = 0; i < 40000; i++) {
         const uint64_t number = wire_random_below(&random, 8000), size = wire_random_below(&random, 4);
         const struct span key = span_of(&number, sizeof number);
-        for (int k = 0; k < 2; k++) {
-            if (size == 0)
-                kv_tree_remove(k == 0 ? &brief : &plain, key);
-            else
-                kv_tree_set(k == 0 ? &brief : &plain, key, span_of(&i, size));
-        }
+        kv_tree_set(&brief, key, span_of(&i, size));
+        kv_tree_set(&plain, key, span_of(&i, size));
     }
-    ck_assert(brief.buckets != NULL && kv_tree_digest(&brief) == kv_tree_digest(&plain));
+    ck_assert_uint_eq(kv_tree_digest(&brief), kv_tree_digest(&plain));
     kv_tree_clear(&brief);
     kv_tree_clear(&plain);
+}
+
+/* Keys of 2 to 20 bytes that ascend with their number. Many differ only in trailing zeros. */
+static struct span numbered_key(int number, uint8_t bytes[20])
+{
+    memset(bytes, 0, 20);
+    bytes[0] = (uint8_t)(number / 19 / 256);
+    bytes[1] = (uint8_t)(number / 19);
+    return span_of(bytes, 2 + (size_t)(number % 19));
+}
+
+/* The tree grows to three levels, and then loses nearly all of its keys, twice. */
+TEST(test_kv_tree_keeps_its_order_while_it_grows_and_shrinks)
+{
+    enum { KEYS = 3000, ROUND = 20000 };
+    bool has[KEYS] = {0};
+    uint8_t key[20];
+    struct kv_tree tree = {0};
+    struct wire_random random = {1};
+    for (int i = 0; i < 4 * ROUND; i++) {
+        const int number = (int)wire_random_below(&random, KEYS);
+        has[number] = wire_random_below(&random, 100) < (i / ROUND % 2 == 0 ? 90u : 1u);
+        if (has[number])
+            kv_tree_set(&tree, numbered_key(number, key), span_of(&i, (size_t)i % 3));
+        else
+            kv_tree_remove(&tree, numbered_key(number, key));
+        const int from = (int)wire_random_below(&random, KEYS), step = i % 2 == 0 ? 1 : -1;
+        int at = i % 4 < 2 ? from : from + step;
+        const struct kv_record *found =
+            (step > 0 ? kv_tree_seek : kv_tree_seek_back)(&tree, numbered_key(from, key), at != from);
+        for (int passed = 0; passed < 2; passed++, at += step) {
+            while (at >= 0 && at < KEYS && !has[at])
+                at += step;
+            if (at >= 0 && at < KEYS ? found == NULL || !span_equal(found->key, numbered_key(at, key)) : found != NULL)
+                ck_abort_msg("step %d: expected key %d", i, at);
+            found = found == NULL ? NULL : (step > 0 ? kv_tree_next : kv_tree_previous)(found);
+        }
+    }
+    kv_tree_clear(&tree);
 }

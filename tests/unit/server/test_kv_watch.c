@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include "server/machine/kv_machine.h"
 #include "server/machine/kv_topics.h"
+#include "server/store/kv_store.h"
 #include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
 #include "wire/kv/check.h"
@@ -363,4 +364,14 @@ TEST(test_topics_forget_old_changes_at_their_bound)
     ck_assert_uint_eq(topic->count, CHANGES - topic->since);
     kv_topics_clear(&topics);
     kv_history_clear(&history);
+}
+
+TEST(test_list_without_values_ends_its_page_by_what_it_reads)
+{
+    static const uint8_t value[KV_PAGE_READ_BYTES / 4 - 2 * KV_PAIR_WEIGHT] = {0};
+    for (const char *key = "abcdef"; *key != '\0'; key++)
+        put_all((char[]){*key, '\0'}, span_of(value, sizeof value), 0);
+    question.keys_only = true;
+    assert_told("L:ka L:kb L:kc L:kd more");
+    assert_told("L:ke L:kf current");
 }

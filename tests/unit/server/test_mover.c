@@ -430,10 +430,18 @@ TEST(test_new_mover_finds_out_how_long_own_would_wait)
     ck_assert_int_eq(reports[true], 1);
 }
 
+TEST(test_mover_aborts_a_move_whose_renewal_stands_still)
+{
+    copy_before_an_outage();
+    two_restart_without_index(SOURCE);
+    run(90 * WIRE_SECOND);
+    ck_assert(reports[true] == 0 && reports[false] == 1);
+}
+
 TEST(test_mover_rests_while_a_restarted_source_lists_its_expiries)
 {
     copy_before_an_outage();
-    two_restart(SOURCE);
+    two_restart_without_index(SOURCE);
     calls[SOURCE] = 0;
     run(3 * WIRE_SECOND);
     ck_assert(reports[true] + reports[false] == 0 && calls[SOURCE] < 30);

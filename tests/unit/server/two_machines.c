@@ -59,6 +59,15 @@ void two_restart(int side)
     wire_writer_free(&part);
 }
 
+void two_restart_without_index(int side)
+{
+    const struct smr_base *base = &sides[side].base;
+    two_restart(side);
+    base->ops->begin(base->self);
+    ck_assert_int_eq(base->ops->commit(base->self, span_text("no expiries were announced")),
+                     WIRE_OK);
+}
+
 struct wire_slots two_moving(void)
 {
     struct wire_table table;

@@ -23,6 +23,8 @@ void two_setup(void);
 void two_teardown(void);
 /* Makes a checkpoint, and goes on with a new machine that has nothing else. */
 void two_restart(int side);
+/* Likewise, and the base loses its expiry index, as after a snapshot. */
+void two_restart_without_index(int side);
 
 struct wire_slots two_moving(void);
 /* The nth key that moves, or that stays; ascending. Good for the next 16 calls. */

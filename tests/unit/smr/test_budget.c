@@ -20,6 +20,7 @@ static struct smr_base base;
 static struct smr_machine_ops ops;
 static struct stand *stand;
 static uint64_t session;
+static uint64_t scanned_bytes;
 static uint64_t number; /* of the last write */
 
 /* "wc" copies a small value, and "wcl" a large one. */
@@ -90,6 +91,8 @@ static void setup(void)
     ops.weigh_copies = weigh_copies;
     ops.features = WIRE_FEATURES_KNOWN;
     machine.ops = &ops;
+    machine.scanned_bytes = &scanned_bytes;
+    scanned_bytes = 0;
     config.checkpointing = smr_checkpointing_default();
     config.checkpointing.unsaved_bytes_max = UNSAVED_MAX;
     stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
@@ -122,16 +125,6 @@ TEST(test_batch_waits_until_the_api_takes_its_large_answers)
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), COMMANDS + 1);
 }
 
-static struct smr_summary (*summarize_plainly)(const void *self);
-static uint64_t scanned_bytes;
-
-static struct smr_summary summarize_scans(const void *self)
-{
-    struct smr_summary summary = summarize_plainly(self);
-    summary.scanned_bytes = scanned_bytes;
-    return summary;
-}
-
 /* "qs" reads much, and returns nothing. */
 static enum wire_status scan(void *self, uint64_t time_ms, struct span body,
                              struct wire_writer *answer)
@@ -149,9 +142,6 @@ static enum wire_status apply_scan(void *self, const struct smr_moment *moment, 
 
 TEST_LOOP(test_applier_takes_other_messages_between_two_long_scans, 0, 2)
 {
-    summarize_plainly = ops.summarize;
-    scanned_bytes = 0;
-    ops.summarize = summarize_scans;
     ops.query = scan;
     ops.apply = apply_scan;
     stand_forget(stand);
@@ -169,6 +159,60 @@ TEST_LOOP(test_applier_takes_other_messages_between_two_long_scans, 0, 2)
         stand->role.ops->wake(stand->role.self, stand->now, &stand->out);
         ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.tag, tag);
     }
+}
+
+TEST_LOOP(test_replay_yields_between_two_long_scans_only_in_a_replica, 0, 2)
+{
+    struct buf *entries[] = {
+        entry_of(&(struct wire_command){.kind = WIRE_CALL_PLAIN, .body = span_text("ps")}), NULL};
+    struct wire_message m = FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2});
+    entries[1] = entries[0];
+    m.payload = wire_batch_build(&(struct wire_batch){.origin = 1}, entries, 2);
+    buf_unref(&entries[0]);
+    ops.query = scan;
+    ops.apply = apply_scan;
+    if (_i == 1)
+        smr_applier_serve(stand->role);
+    stand_forget(stand);
+    stand_feed(stand, m);
+    ck_assert_uint_eq(scanned_bytes, _i == 1 ? WEIGHT : 2 * WEIGHT);
+    if (_i == 0)
+        return;
+    stand_feed(stand, FROM(API, 0, READ_AT, .read_at = {.index = 2}, .payload = text_buf("q")));
+    for (wire_slot slot = 3; slot <= WIRE_FEED_SLOTS; slot++)
+        feed(slot, write_of("w"), 0);
+    ck_assert_uint_eq(scanned_bytes, WEIGHT);
+    for (int step = 0; step < 2; step++)
+        stand->role.ops->wake(stand->role.self, stand->now, &stand->out);
+    ck_assert_uint_eq(smr_applier_applied(stand->role), WIRE_FEED_SLOTS);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.scanned,
+                      0); /* it pays for no scan */
+}
+
+static size_t prefetches[4], prefetch_count; /* how many bodies each one had */
+
+static void note_prefetch(void *self, const struct span *bodies, size_t count)
+{
+    (void)self, (void)bodies;
+    ck_assert_uint_lt(prefetch_count, 4);
+    prefetches[prefetch_count++] = count;
+}
+
+TEST(test_reads_of_one_step_wait_for_a_cold_base_together)
+{
+    enum { READS = SMR_PREFETCH_MAX + 3 };
+    ops.prefetch = note_prefetch;
+    prefetch_count = 0;
+    base.is_cold = true;
+    stand_forget(stand);
+    for (uint64_t tag = 0; tag < READS; tag++)
+        stand_feed(stand, FROM(API, 0, READ_AT, .read_at = {.tag = tag}, .payload = text_buf("q")));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), 0);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), READS);
+    feed(2, write_of("w"), 5);
+    ck_assert(prefetches[0] == SMR_PREFETCH_MAX && prefetches[1] == 3);
+    ck_assert_uint_eq(prefetches[2], 5);
 }
 
 TEST(test_open_batch_gets_into_no_checkpoint_and_no_digest)

@@ -198,6 +198,8 @@ static const struct replica_metric {
      "applier.write_gap_us", US},
     {"madkv_runs", "gauge", "Sorted runs above the state's tree.", NULL, "state.runs", 0},
     {"madkv_merged_bytes_total", "counter", "Bytes that merges have moved into the state's tree.", NULL, "state.merged_bytes", 0},
+    {"madkv_disk_waits_total", "counter", "Times that reads and writes of clients have waited for the disk to find a pair.", NULL,
+     "state.disk_waits", 0},
     {"madkv_memory_bytes", "gauge", "Resident memory.", NULL, "process.rss_bytes", 0},
     {"madkv_cpu_seconds_total", "counter", "Processor time.", NULL, "process.cpu_ms", MS},
     {"madkv_uptime_seconds", "gauge", "Time since the process started.", NULL, "process.uptime_ms", MS},

@@ -1,6 +1,6 @@
 /* How much memory this process and its children may use. */
-#ifndef MADKV_CLIENT_REDIS_ENGINE_MEMORY_H
-#define MADKV_CLIENT_REDIS_ENGINE_MEMORY_H
+#ifndef MADKV_WIRE_MEMORY_H
+#define MADKV_WIRE_MEMORY_H
 
 #include <stdint.h>
 

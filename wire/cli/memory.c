@@ -1,4 +1,4 @@
-#include "client/redis/engine/memory.h"
+#include "wire/cli/memory.h"
 
 #include <inttypes.h>
 #include <limits.h>
