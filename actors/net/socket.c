@@ -174,6 +174,21 @@ int socket_listen(const char *flag, const char *address, char *problem)
     return file;
 }
 
+bool socket_is_loopback(int file)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+    } address = {0};
+    socklen_t size = sizeof address;
+    if (getsockname(file, &address.any, &size) != 0)
+        return false;
+    if (address.any.sa_family == AF_INET)
+        return ntohl(address.four.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&address.six.sin6_addr);
+}
+
 void *socket_bind_peers(void *context, const char *flag, const char *address, char *problem)
 {
     void *socket = new_socket(context, ZMQ_ROUTER, problem);

@@ -50,6 +50,8 @@ bool socket_pair(void *context, const char *name, void *ends[2], char *problem);
 void *socket_bind_peers(void *context, const char *flag, const char *address, char *problem);
 /* The same of a plain TCP socket that listens and never blocks: its descriptor, or -1. */
 int socket_listen(const char *flag, const char *address, char *problem);
+/* Judges such a socket by the address that it is bound to, whatever name the flag gave. */
+bool socket_is_loopback(int file);
 
 /* A DEALER with that identity, or NULL: without one; not connected yet (actors/net/link.h). */
 void *socket_new_peer(void *context, const struct wire_client *identity, char *problem);

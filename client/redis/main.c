@@ -1,7 +1,5 @@
 /* madkv-redis: serves Redis clients from a MadKV cluster. */
 #include <errno.h>
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -197,27 +195,11 @@ static void listen_at_all(struct loop_config *config, size_t count, char *text, 
     }
 }
 
-/* By the address that the socket is bound to, whatever name the flag gave. */
-static bool is_loopback(int file)
-{
-    union {
-        struct sockaddr any;
-        struct sockaddr_in four;
-        struct sockaddr_in6 six;
-    } address = {0};
-    socklen_t size = sizeof address;
-    if (getsockname(file, &address.any, &size) != 0)
-        return false;
-    if (address.any.sa_family == AF_INET)
-        return ntohl(address.four.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
-    return IN6_IS_ADDR_LOOPBACK(&address.six.sin6_addr);
-}
-
 /* Released command lines listen beyond loopback without a password, and have to go on working. */
 static void warn_if_open(const struct loop_config *config, size_t count)
 {
     for (size_t i = 0; i < count && config->host.password == NULL && !is_open; i++)
-        if (!is_loopback(config->listeners[i])) {
+        if (!socket_is_loopback(config->listeners[i])) {
             wire_warn("open to the network: any program that reaches %s has all rights of this "
                       "madkv-redis; "
                       "give it a --password_file, or --no_password if that is meant",
