@@ -104,7 +104,7 @@ def program_path(name, build=None):
         return path
     build = build or os.environ.get("MADKV_BUILD") or "rel"
     for folder in ("", "manager", "server", "client", "tools", "tools/admin", "tools/monitor", "tools/bench",
-                   "tools/inspect", "tools/check", "tools/rivals", "tools/hosts", "client/redis"):
+                   "tools/inspect", "tools/check", "tools/rivals", "tools/hosts", "client/redis", "client/http"):
         path = os.path.join(build_directory(build), folder, name)
         if os.path.isfile(path) and os.access(path, os.X_OK):
             return path

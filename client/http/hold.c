@@ -1,0 +1,222 @@
+#include "client/http/hold.h"
+
+#include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+
+#include "client/http/loop.h"
+#include "client/http/stream.h"
+
+enum { SILENCE_MS_MIN = 2000 }; /* a connection gets this long, however short the TTL */
+
+struct hold {
+    struct request *request;    /* NULL: it has ended */
+    struct store_ticket ticket; /* of the library's lease; out of use once that has ended */
+    int64_t promised_ms;        /* the client may rely on the key until then; 0: it may not */
+    bool is_lock;               /* else a lease */
+    bool has_news;              /* the stream has to tell of a renewal */
+    bool is_lost;               /* the stream has said "lost" */
+    LIST_ENTRY(hold) link;      /* in front->holds */
+};
+
+static struct madkv_lease_status status_of(const struct hold *self)
+{
+    struct madkv_lease_status status;
+    if (!madkv_lease_status(self->ticket.kv, self->ticket.number, &status))
+        store_survive(MADKV_HUNG_UP); /* the lease exists, so memory has run out */
+    return status;
+}
+
+/* The library's news of the release drop the ticket. Until then the program waits before it ends.
+ */
+static void release(struct hold *self)
+{
+    self->promised_ms = 0;
+    if (self->ticket.handle != NULL)
+        madkv_lease_release(self->ticket.kv, self->ticket.number);
+}
+
+static void free_if_done(struct hold *self)
+{
+    if (self->request != NULL || self->ticket.handle != NULL)
+        return;
+    LIST_REMOVE(self, link);
+    free(self);
+}
+
+static void say_lost(struct hold *self, const char *message)
+{
+    if (!self->is_lost)
+        stream_add(self->request, "lost", NULL, json_pack("{ss}", "message", message));
+    self->is_lost = true;
+}
+
+/* Asks the library only now, so that a slow reader gets no queue of old promises. */
+static void fill(void *owner)
+{
+    struct hold *self = owner;
+    if (!self->has_news || self->is_lost)
+        return;
+    self->has_news = false;
+    const int64_t before_ms = loop_now_ms();
+    const struct madkv_lease_status status = status_of(self);
+    if (status.state != MADKV_LEASE_HELD)
+        return;
+    json_t *data = json_object();
+    json_set_version(data, "token", status.token);
+    json_object_set_new(data, "valid_ms", json_integer(status.valid_ms));
+    /* The client sent the request before began_ms, so its own sum is never too late. */
+    json_object_set_new(data, "deadline_ms",
+                        json_integer(before_ms - self->request->began_ms - 1 + status.valid_ms));
+    self->promised_ms = loop_now_ms() + 1 + status.valid_ms;
+    stream_add(self->request, "held", NULL, data);
+}
+
+/* Tells the client how its lease has ended. */
+static void report_end(struct hold *self, const struct madkv_lease_status *status)
+{
+    struct madkv *kv = self->ticket.kv;
+    if (status->state == MADKV_LEASE_FAILED) {
+        const bool exists = status->outcome == MADKV_LATE && !self->is_lock;
+        stream_fail(self->request, exists ? REFUSAL_CONDITION : refusal_of(kv, status->outcome),
+                    madkv_problem(kv));
+    } else if (status->state == MADKV_LEASE_LOST && self->request->stream == NULL) {
+        request_refuse(self->request, REFUSAL_UNKNOWN, "the key was written, and lost at once");
+    } else if (status->state == MADKV_LEASE_LOST) {
+        say_lost(self, "the key was changed, or was not renewed in time");
+        stream_end(self->request);
+    }
+}
+
+static void hear(void *owner, const struct madkv_result *result)
+{
+    struct hold *self = owner;
+    const struct madkv_lease_status status = status_of(self);
+    (void)result;
+    if (status.state == MADKV_LEASE_WAITING || status.state == MADKV_LEASE_ENDING)
+        return;
+    if (status.state != MADKV_LEASE_HELD) {
+        if (self->request != NULL)
+            report_end(self, &status);
+        store_drop(&self->ticket);
+        free_if_done(self);
+    } else if (self->request != NULL) {
+        self->has_news = true;
+        if (self->request->reply == NULL)
+            stream_begin(self->request, fill);
+        request_wake(self->request);
+    }
+}
+
+/* A key that is still being written may appear for a moment, so a lease's outcome is unknown. */
+static void give_up(struct hold *self, const char *message)
+{
+    stream_fail(self->request, self->is_lock ? REFUSAL_UNAVAILABLE : REFUSAL_UNKNOWN, message);
+}
+
+static void leave(void *owner, bool has_closed)
+{
+    struct hold *self = owner;
+    give_up(self, "the connection was closed");
+    if (has_closed || self->promised_ms == 0)
+        release(self);
+}
+
+/* A holder's stream stays open, so that the client can stop its work and then release the key. */
+static void stop(void *owner)
+{
+    struct hold *self = owner;
+    if (self->promised_ms != 0) {
+        say_lost(self, "madkv-http is ending");
+        return;
+    }
+    give_up(self, "madkv-http is ending");
+    release(self);
+}
+
+static void end(void *owner)
+{
+    struct hold *self = owner;
+    self->request = NULL;
+    if (self->promised_ms == 0)
+        release(self);
+    free_if_done(self);
+}
+
+static const struct request_hooks HOOKS = {.leave = leave, .stop = stop, .end = end};
+
+/* A machine that dies closes no connection. The kernel then ends this one, once an event has gone
+ * unacknowledged for a TTL. */
+static void limit_silence(const struct request *request, int64_t ttl_ms)
+{
+    const int limit_ms = ttl_ms < SILENCE_MS_MIN ? SILENCE_MS_MIN
+                         : ttl_ms > INT_MAX      ? INT_MAX
+                                                 : (int)ttl_ms;
+    setsockopt(request->descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms);
+}
+
+/* Completes `what` from the request, and begins it. Returns false if it has refused. */
+static bool begin(struct request *request, struct madkv_leasing what, bool must_be_absent)
+{
+    int64_t ttl_ms = MADKV_LOCK_TTL_MS;
+    if (!request_number(request, PARAMETER_TTL_MS, MADKV_LOCK_TTL_MS_MIN, TTL_MS_MAX, &ttl_ms))
+        return false;
+    what.key = request->key.data;
+    what.key_size = request->key.size;
+    what.value = request->body.data;
+    what.value_size = request->body.size;
+    what.ttl_ms = (uint64_t)ttl_ms;
+    struct hold *self = wire_alloc(sizeof *self);
+    struct store_ticket *ticket = &self->ticket;
+    *self = (struct hold){.request = request,
+                          .ticket = {.kind = STORE_LEASE, .hear = hear, .owner = self},
+                          .is_lock = what.is_lock};
+    LIST_INSERT_HEAD(&request->front->holds, self, link);
+    request->hooks = &HOOKS;
+    request->owner = self;
+    limit_silence(request, ttl_ms);
+    return request_choose(request, ticket) &&
+           request_expect(request, ticket,
+                          (must_be_absent ? madkv_lease_create
+                                          : madkv_lease_start)(ticket->kv, &what, &ticket->number));
+}
+
+/* With wait_ms the status says whether the client has the lock. Without it the stream begins at
+ * once, because clients and proxies do not wait for a status for ever. */
+void hold_lock(struct request *request)
+{
+    struct madkv_leasing what = {.is_lock = true,
+                                 .has_limit = request->parameters[PARAMETER_WAIT_MS].data != NULL};
+    if (request_number(request, PARAMETER_WAIT_MS, 0, TTL_MS_MAX, &what.wait_ms) &&
+        begin(request, what, false) && !what.has_limit) {
+        stream_begin(request, fill);
+        stream_add(request, "waiting", NULL, json_object());
+    }
+}
+
+void hold_lease(struct request *request)
+{
+    const char *none_match = request_header(request, "If-None-Match");
+    if (none_match != NULL && strcmp(none_match, "*") != 0)
+        request_refuse(request, REFUSAL_INVALID, "If-None-Match: given '%.40s', expected *",
+                       none_match);
+    else
+        begin(request, (struct madkv_leasing){0}, none_match != NULL);
+}
+
+void holds_expire(struct front *front, int64_t now_ms)
+{
+    for (struct hold *one = LIST_FIRST(&front->holds); one != NULL; one = LIST_NEXT(one, link))
+        if (one->request == NULL && one->promised_ms != 0 && one->promised_ms < now_ms)
+            release(one);
+}
+
+void holds_free(struct front *front)
+{
+    for (struct hold *one = LIST_FIRST(&front->holds), *next; one != NULL; one = next) {
+        next = LIST_NEXT(one, link);
+        free(one);
+    }
+    LIST_INIT(&front->holds);
+}

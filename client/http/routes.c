@@ -1,0 +1,124 @@
+#include "client/http/routes.h"
+
+#include <stdio.h>
+
+#include "client/http/access.h"
+#include "client/http/hold.h"
+#include "client/http/keys.h"
+#include "client/http/txn.h"
+#include "client/http/watch.h"
+#include "wire/base/limits.h"
+
+#define P(name) (1U << PARAMETER_##name)
+
+enum {
+    TRANSACTION_BYTES_MAX = 4 << 20,
+    TIMEOUT_MS_MAX = 3600 * 1000,
+
+    CALL = P(TIMEOUT_MS),
+    WRITE = CALL | P(LOCK) | P(TOKEN),
+    RANGE = CALL | P(PREFIX) | P(FROM) | P(TO) | P(AFTER) | P(LIMIT) | P(REVERSE) | P(KEYS_ONLY),
+    WATCH = CALL | P(KEY) | P(PREFIX) | P(LOCK) | P(PLACE) | P(KEYS_ONLY) | P(FROM_NOW),
+
+    /* The traits. A route refuses these headers unless it obeys them, or only reads. */
+    IF_MATCH = 1 << 0,
+    IF_NONE_MATCH = 1 << 1,
+    IDEMPOTENCY_KEY = 1 << 2,
+    ALL_HEADERS = IF_MATCH | IF_NONE_MATCH | IDEMPOTENCY_KEY,
+    NO_TOKEN = 1 << 3,
+};
+
+static const char *const HEADERS[] = {"If-Match", "If-None-Match", "Idempotency-Key"};
+
+static void say_live(struct request *request)
+{
+    request_reply_json(request, MHD_HTTP_OK, json_pack("{sb}", "live", true), false);
+}
+
+static const struct route ROUTES[] = {
+    {"GET", "/v1/keys/", keys_get, 0, CALL, ALL_HEADERS},
+    {"HEAD", "/v1/keys/", keys_get, 0, CALL, ALL_HEADERS},
+    {"PUT", "/v1/keys/", keys_put, WIRE_VALUE_BYTES_MAX, WRITE | P(TTL_MS), ALL_HEADERS},
+    {"DELETE", "/v1/keys/", keys_delete, 0, WRITE, ALL_HEADERS},
+    {"GET", "/v1/keys", keys_list, 0, RANGE, ALL_HEADERS},
+    {"POST", "/v1/counters/", keys_add, 0, WRITE | P(BY) | P(TTL_MS), ALL_HEADERS},
+    {"POST", "/v1/txn", txn_run, TRANSACTION_BYTES_MAX, WRITE, IDEMPOTENCY_KEY},
+    {"GET", "/v1/watch", watch_begin, 0, WATCH, ALL_HEADERS},
+    {"POST", "/v1/locks/", hold_lock, MADKV_HOLDER_BYTES_MAX, CALL | P(TTL_MS) | P(WAIT_MS), 0},
+    {"GET", "/v1/locks/", keys_get_holder, 0, CALL, ALL_HEADERS},
+    {"POST", "/v1/leases/", hold_lease, WIRE_VALUE_BYTES_MAX, CALL | P(TTL_MS), IF_NONE_MATCH},
+    {"GET", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
+    {"GET", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
+};
+
+enum { ROUTE_COUNT = sizeof ROUTES / sizeof ROUTES[0] };
+
+static bool takes_key(const struct route *route)
+{
+    return route->path[strlen(route->path) - 1] == '/';
+}
+
+static bool has_path(const struct route *route, const char *path)
+{
+    return takes_key(route) ? span_begins(span_text(path), span_text(route->path))
+                            : strcmp(path, route->path) == 0;
+}
+
+/* An unknown path is no 404: a client must never take a wrong URL for an absent key. */
+static void refuse_route(struct request *request, const char *method, const char *path)
+{
+    char methods[64];
+    size_t used = 0;
+    for (const struct route *route = ROUTES; route < ROUTES + ROUTE_COUNT; route++)
+        if (has_path(route, path))
+            used += (size_t)snprintf(methods + used, sizeof methods - used, "%s%s",
+                                     used == 0 ? "" : ", ", route->method);
+    if (used == 0) {
+        request_refuse(request, REFUSAL_INVALID,
+                       "given the path '%.80s', expected /v1/keys, /v1/keys/KEY, /v1/counters/KEY, "
+                       "/v1/txn, /v1/watch, /v1/locks/NAME, /v1/leases/KEY, /live or /ready",
+                       path);
+        return;
+    }
+    request_refuse(request, REFUSAL_METHOD, "given the method '%.20s', expected one of: %s", method,
+                   methods);
+    MHD_add_response_header(request->reply, "Allow", methods);
+}
+
+static bool check_headers(struct request *request, const struct route *route)
+{
+    for (size_t i = 0; i < sizeof HEADERS / sizeof HEADERS[0]; i++)
+        if ((route->traits >> i & 1) == 0 && request_header(request, HEADERS[i]) != NULL)
+            return request_refuse(request, REFUSAL_INVALID,
+                                  "given the header %s, expected none in %s %s", HEADERS[i],
+                                  route->method, route->path);
+    return true;
+}
+
+static bool read_key(struct request *request, const char *text)
+{
+    return request_decode(request, text, &request->key) &&
+           ((request->key.size >= 1 && request->key.size <= WIRE_KEY_BYTES_MAX) ||
+            request_refuse(request, REFUSAL_INVALID, "given a key of %zu bytes, expected 1 to 511",
+                           request->key.size));
+}
+
+void routes_admit(struct request *request, const char *method, const char *path)
+{
+    const struct route *route = ROUTES;
+    while (route < ROUTES + ROUTE_COUNT &&
+           (strcmp(method, route->method) != 0 || !has_path(route, path)))
+        route++;
+    const bool is_known = route < ROUTES + ROUTE_COUNT;
+    const bool is_open = is_known && (route->traits & NO_TOKEN) != 0;
+    request->timeout_ms = request->front->settings.timeout_ms;
+    if (!access_check_page(request, method) || (!is_open && !access_check_token(request)))
+        return;
+    if (!is_known)
+        refuse_route(request, method, path);
+    else if (check_headers(request, route) &&
+             (!takes_key(route) || read_key(request, path + strlen(route->path))) &&
+             request_read_query(request, route->parameters) &&
+             request_number(request, PARAMETER_TIMEOUT_MS, 1, TIMEOUT_MS_MAX, &request->timeout_ms))
+        request->route = route;
+}
