@@ -35,9 +35,13 @@ def test_local_cluster_keeps_its_addresses_over_a_wipe(place: Place) -> None:
                            env={"MADKV_BUILD": "rel", "MADKV_MANAGER_ADDRS": managers}).ended_with(status))
     try:
         require("up` starts one" in tool("env", status=EXIT_FAILED), "env names no remedy")
-        _, *addresses = tool("up", "1", "1", "1").splitlines()
-        manager = addresses[0].removeprefix("managers: ")
+        require("lacks madkv-http" in (said := tool("up", "1", "1", "1")), said)
+        manager = re.findall(r"^managers: (.*)", said, re.M)[0]
         require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\n", "env prints something else")
+        os.symlink(local.program_path("madkv-http"), os.path.join(tree, ".build", "rel", "madkv-http"))
+        _, *addresses = tool("up").splitlines()
+        url = addresses[2].split()[-1].removesuffix("/v1/keys")
+        require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\nexport MADKV_HTTP_URL={url}\n", "env lacks the URL")
         tool("client", "put", "k", "v")
         for _ in range(2):
             tool("down", "--wipe")
@@ -54,7 +58,7 @@ def test_local_cluster_keeps_its_addresses_over_a_wipe(place: Place) -> None:
 def test_client_without_addresses_names_the_variable(_place: Place) -> None:
     os.environ.pop("MADKV_MANAGER_ADDRS", None)
     for program, *words in (["client", "get", "k"], ["admin", "status"], ["admin", "keys", "status"], ["monitor"],
-                            ["redis"]):
+                            ["redis"], ["http"]):
         run(f"madkv-{program}", words).refused(EXIT_USAGE, "--manager_addrs", "MADKV_MANAGER_ADDRS")
     holds("""
         with raises(Exception, "MADKV_MANAGER_ADDRS"):
