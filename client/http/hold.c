@@ -12,6 +12,8 @@ enum { SILENCE_MS_MIN = 2000 }; /* a connection gets this long, however short th
 
 struct hold {
     struct request *request;    /* NULL: it has ended */
+    struct front *front;        /* that of the request */
+    size_t charged;             /* its share of front->buffered, for the value in the library */
     struct store_ticket ticket; /* of the library's lease; out of use once that has ended */
     int64_t promised_ms;        /* the client may rely on the key until then; 0: it may not */
     bool is_lock;               /* else a lease */
@@ -41,6 +43,7 @@ static void free_if_done(struct hold *self)
 {
     if (self->request != NULL || self->ticket.handle != NULL)
         return;
+    self->front->buffered -= self->charged;
     LIST_REMOVE(self, link);
     free(self);
 }
@@ -170,9 +173,12 @@ static bool begin(struct request *request, struct madkv_leasing what, bool must_
     struct hold *self = wire_alloc(sizeof *self);
     struct store_ticket *ticket = &self->ticket;
     *self = (struct hold){.request = request,
+                          .front = request->front,
+                          .charged = request->charged,
                           .ticket = {.kind = STORE_LEASE, .hear = hear, .owner = self},
                           .is_lock = what.is_lock};
     LIST_INSERT_HEAD(&request->front->holds, self, link);
+    request->charged = 0;
     request->hooks = &HOOKS;
     request->owner = self;
     limit_silence(request, ttl_ms);

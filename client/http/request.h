@@ -28,7 +28,7 @@ struct settings {
 struct front {
     struct settings settings; /* from the command line */
     struct store *store;      /* owned */
-    size_t buffered;          /* the sum of the requests' `charged` */
+    size_t buffered;          /* the sum of `charged` in requests and holds */
     LIST_HEAD(, hold) holds;  /* all locks and leases; see hold.h */
 };
 

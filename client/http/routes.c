@@ -12,6 +12,7 @@
 #define P(name) (1U << PARAMETER_##name)
 
 enum {
+    VALUE_BYTES_MAX = WIRE_VALUE_BYTES_MAX,
     TRANSACTION_BYTES_MAX = 4 << 20,
     TIMEOUT_MS_MAX = 3600 * 1000,
 
@@ -38,7 +39,7 @@ static void say_live(struct request *request)
 static const struct route ROUTES[] = {
     {"GET", "/v1/keys/", keys_get, 0, CALL, ALL_HEADERS},
     {"HEAD", "/v1/keys/", keys_get, 0, CALL, ALL_HEADERS},
-    {"PUT", "/v1/keys/", keys_put, WIRE_VALUE_BYTES_MAX, WRITE | P(TTL_MS), ALL_HEADERS},
+    {"PUT", "/v1/keys/", keys_put, VALUE_BYTES_MAX, WRITE | P(TTL_MS), ALL_HEADERS},
     {"DELETE", "/v1/keys/", keys_delete, 0, WRITE, ALL_HEADERS},
     {"GET", "/v1/keys", keys_list, 0, RANGE, ALL_HEADERS},
     {"POST", "/v1/counters/", keys_add, 0, WRITE | P(BY) | P(TTL_MS), ALL_HEADERS},
@@ -46,7 +47,7 @@ static const struct route ROUTES[] = {
     {"GET", "/v1/watch", watch_begin, 0, WATCH, ALL_HEADERS},
     {"POST", "/v1/locks/", hold_lock, MADKV_HOLDER_BYTES_MAX, CALL | P(TTL_MS) | P(WAIT_MS), 0},
     {"GET", "/v1/locks/", keys_get_holder, 0, CALL, ALL_HEADERS},
-    {"POST", "/v1/leases/", hold_lease, WIRE_VALUE_BYTES_MAX, CALL | P(TTL_MS), IF_NONE_MATCH},
+    {"POST", "/v1/leases/", hold_lease, VALUE_BYTES_MAX, CALL | P(TTL_MS), IF_NONE_MATCH},
     {"GET", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
     {"GET", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
 };

@@ -101,7 +101,8 @@ static struct connection *connection_of(struct MHD_Connection *theirs)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static struct request *request_new(struct server *self, struct MHD_Connection *theirs)
+static struct request *request_new(struct server *self, struct MHD_Connection *theirs,
+                                   const char *path)
 {
     struct connection *connection = connection_of(theirs);
     struct request *request = wire_alloc(sizeof *request);
@@ -111,7 +112,8 @@ static struct request *request_new(struct server *self, struct MHD_Connection *t
                                 .began_ms = loop_now_ms()};
     connection->request = request;
     self->requests++;
-    if (connection->is_surplus) {
+    /* A failed probe would have a busy program restarted. */
+    if (connection->is_surplus && strcmp(path, "/live") != 0) {
         request_refuse(request, REFUSAL_BUSY, "all %" PRIu64 " of --connections are in use",
                        self->front.settings.connections);
         MHD_add_response_header(request->reply, "Connection", "close");
@@ -152,7 +154,7 @@ static void check_size(struct request *request, uint64_t size, const char *how)
 
 /* libmicrohttpd closes the connection after a reply that comes before the body, and a client that
  * is still writing then never reads that reply. So the server first reads and drops the body of a
- * refused request, unless the body is huge or the client waits for leave to send it. */
+ * refused request, unless the body is huge or the client waits for "100 Continue". */
 static bool may_drain(const struct request *request, uint64_t size)
 {
     return size <= DRAIN_BYTES_MAX && request_header(request, "Expect") == NULL;
@@ -214,7 +216,7 @@ static enum MHD_Result serve(void *argument, struct MHD_Connection *theirs, cons
     (void)version;
     *piece_size = 0;
     if (request == NULL) {
-        *context = request_new(argument, theirs);
+        *context = request_new(argument, theirs, path);
         return take_head(*context, method, path);
     }
     if (size > 0)

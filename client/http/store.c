@@ -110,6 +110,7 @@ bool store_choose(struct store *self, struct store_ticket *ticket, int64_t timeo
 {
     struct store_handle **link = ticket->kind == STORE_CALL ? &self->calls : &self->calls->next;
     struct madkv *clone;
+    assert(self->calls != NULL);
     while (*link != NULL && (*link)->counts[ticket->kind] == ROOM[ticket->kind])
         link = &(*link)->next;
     if (*link == NULL && madkv_clone(self->calls->kv, NULL, &clone) == MADKV_OK)

@@ -1,6 +1,6 @@
 /* The handles of madkv.h, and the way from a result back to the request that waits for it.
  *
- * All calls share one handle. Another one holds only so many watches and leases, so the store opens
+ * All calls share one handle. A handle holds only so many watches and leases, so the store opens
  * further ones as it needs them. */
 #ifndef MADKV_HTTP_STORE_H
 #define MADKV_HTTP_STORE_H
