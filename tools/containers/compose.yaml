@@ -77,6 +77,20 @@ services:
       start_period: 10m
     ports: ["127.0.0.1:6379:6379"]
 
+  # It runs once .env says COMPOSE_PROFILES=http.
+  http:
+    <<: *program
+    profiles: [http]
+    restart: unless-stopped
+    command: [madkv-http, "--listen=0.0.0.0:3680", --token_file=/run/secrets/http.token]
+    secrets: [{source: http.key, target: client.key}, http.token]
+    healthcheck:
+      test: [CMD, curl, --silent, --fail-with-body, --noproxy, "*", "http://127.0.0.1:3680/ready?timeout_ms=4000"]
+      interval: 5s
+      timeout: 5s
+      start_period: 10m
+    ports: ["127.0.0.1:3680:3680"]
+
   # Runs one command with the admin key: docker compose run --rm tools madkv-admin status
   tools:
     <<: *program
@@ -93,3 +107,5 @@ secrets:
   admin.key: {file: keys/admin.key}
   redis.key: {file: keys/redis.key}
   redis.password: {file: keys/redis.password}
+  http.key: {file: keys/http.key}
+  http.token: {file: keys/http.token}
