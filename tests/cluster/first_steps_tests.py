@@ -41,7 +41,8 @@ def test_local_cluster_keeps_its_addresses_over_a_wipe(place: Place) -> None:
         os.symlink(local.program_path("madkv-http"), os.path.join(tree, ".build", "rel", "madkv-http"))
         _, *addresses = tool("up").splitlines()
         url = addresses[2].split()[-1].removesuffix("/v1/keys")
-        require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\nexport MADKV_HTTP_URL={url}\n", "env lacks the URL")
+        require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\nexport MADKV_HTTP_URL={url}\n",
+                "env lacks the URL")
         tool("client", "put", "k", "v")
         for _ in range(2):
             tool("down", "--wipe")

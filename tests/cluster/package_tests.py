@@ -12,6 +12,7 @@ import subprocess
 import sys
 
 from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, IS_NIGHTLY, Skip, tool_module
+from madkv_http.web import Web
 from madkv_redis.resp import Speaker
 from lab import cluster as local
 from lab.checks import require, wait_until
@@ -218,7 +219,7 @@ def test_every_installed_program_is_described(place):
     """By a manual page and completions that hold each of its flags."""
     installed = Installed(place)
     programs = installed.programs()
-    require(len(programs) == 10, f"installed are {sorted(programs)}")
+    require(len(programs) == 11, f"installed are {sorted(programs)}")
     for name, path in programs.items():
         said = installed.run(path, "--help")
         require(installed.run(path, "-h") == said, f"{name} -h says something else than --help")
@@ -261,6 +262,8 @@ def run_a_cluster(place, programs, root=""):
         Installed.run(programs["madkv-client"], "--manager_addrs", managers[1], "put", "k", "v")
         with Speaker(re.search(r"^redis: +redis-cli -p (\d+)$", said, re.M)[1]) as speaker:
             require(speaker.call("GET", "k") == b"v", "Redis clients read something else")
+        with Web(re.search(r"^http: +curl http://([^/]+)/", said, re.M)[1], is_checked=False) as web:
+            require(web.call("GET", "/v1/keys/k").body == b"v", "HTTP clients read something else")
         Installed.run(programs["madkv-cluster"], "status", **home)
         with open(root + place.path("state/madkv/cluster/logs/m.0.log"), encoding="utf-8") as log:
             line = log.readline()
@@ -491,7 +494,8 @@ def test_package_stops_and_disables_what_it_removes_and_restarts_nothing(place):
         require(len(host.enabled()) == 3, f"after an upgrade {host.enabled()} are enabled")
         _, told = host.dpkg("--remove", "madkv")
         stopped = " ".join(line for line in told if line.startswith("stop "))
-        for unit in ("server@*", "manager@*", "monitor.service", "redis.service", "backup.service", "backup.timer"):
+        for unit in ("server@*", "manager@*", "monitor.service", "redis.service", "http.service", "backup.service",
+                     "backup.timer"):
             require(f" madkv-{unit}" in stopped, f"removal: systemctl {told}")
         require(told[-1] == "daemon-reload" and host.enabled() == ["ssh.service"], f"{told}; left: {host.enabled()}")
         host.dpkg("--purge", "madkv")

@@ -16,6 +16,7 @@ import outage_tests
 import quiet_tests
 import sockets_tests
 from harness import need_build
+from madkv_http import call_tests, failover_tests as http_failover_tests, guard_tests, stream_tests
 
 BOUNDS_A_TIME = quiet_tests.test_sigterm_ends_every_program_under_load
 TSAN = [load_tests.test_history_is_linearizable_at_rf_3,
@@ -23,7 +24,11 @@ TSAN = [load_tests.test_history_is_linearizable_at_rf_3,
         chain_tests.test_chain_whose_head_is_killed_goes_on, lock_tests.test_command_gets_each_signal_once]
 ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered_write,
         hostile_tests.test_malformed_messages_on_every_port_are_counted,
-        BOUNDS_A_TIME, sockets_tests.test_builtin_sockets_withstand_bad_input]
+        BOUNDS_A_TIME, sockets_tests.test_builtin_sockets_withstand_bad_input,
+        call_tests.test_http_outcomes_are_honest_and_a_closed_connection_cancels,
+        guard_tests.test_http_survives_mutated_requests, guard_tests.test_http_refuses_what_is_too_large_or_too_many,
+        stream_tests.test_http_front_end_that_ends_releases_only_the_locks_that_holders_give_up,
+        http_failover_tests.test_http_history_is_linearizable_and_holders_never_overlap_under_kills]
 
 
 @pytest.mark.parametrize("kind, test", [

@@ -188,7 +188,8 @@ def test_units_are_well_formed_and_give_up_on_what_restarts_cannot_mend(place):
         require(set(map(int, prevented.split())) == GIVES_UP_ON, f"{name}: {prevented}")
     if shutil.which("systemd-analyze") is None:
         raise Skip("systemd-analyze is not installed: units are not verified")
-    for name, node in (*UNITS.items(), ("madkv-monitor.service", ""), ("madkv-redis.service", "")):
+    for name, node in (*UNITS.items(), ("madkv-monitor.service", ""), ("madkv-redis.service", ""),
+                       ("madkv-http.service", "")):
         text = re.sub(r"^ExecStart=\S+", "ExecStart=" + local.program_path(re.split("[@.]", name)[0]),
                       unit(name), flags=re.M)
         path = place.path(name.replace("@", "@" + node))

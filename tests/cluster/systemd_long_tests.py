@@ -13,13 +13,14 @@ from harness import EXIT_FAILED, EXIT_UNHEALTHY
 from lab.checks import require, wait_until
 from lab.processes import read, write
 
-BESIDE = ("madkv-redis", "madkv-monitor", "madkv-backup")
+BESIDE = ("madkv-redis", "madkv-http", "madkv-monitor", "madkv-backup")
 DROP_IN = "[Service]\nLoadCredential=madkv.key:/etc/madkv/keys/admin.key"
 ASK_UNITS = r"""python3 -c '
 import socket, urllib.request
 with socket.create_connection(("127.0.0.1", 6379)) as link:
     link.sendall(b"EVAL \"return redis.call(ARGV[1], KEYS[1])\" 1 fruit get\r\nQUIT\r\n")
     print(link.makefile().read())
+print("HTTP:", urllib.request.urlopen("http://127.0.0.1:3680/v1/keys/fruit").read().decode())
 print(urllib.request.urlopen("http://127.0.0.1:9466/metrics").read().decode())'"""
 
 pytestmark = pytest.mark.long
@@ -42,8 +43,8 @@ def run_units_beside_the_nodes(machines):
         machines.shell("a", f"mkdir {folder} && echo '{DROP_IN}' >{folder}/keys.conf")
     machines.shell("a", f"systemctl daemon-reload && systemctl start {' '.join(BESIDE)} && "
                         "test -f /var/lib/madkv-backup/*/manifest")
-    wait_until("served by madkv-redis and madkv-monitor", lambda: re.search(
-        r"^apple$.*^madkv_healthy 1$", machines.execute("a", ASK_UNITS).stdout, re.M | re.S))
+    wait_until("served by madkv-redis, madkv-http and madkv-monitor", lambda: re.search(
+        r"^apple$.*^HTTP: apple$.*^madkv_healthy 1$", machines.execute("a", ASK_UNITS).stdout, re.M | re.S))
 
 
 @on_debian

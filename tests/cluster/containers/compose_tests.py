@@ -9,6 +9,7 @@ from containers.kubernetes_tests import rotate, timed_writes
 from containers.page_blocks import FILES, blocks_below
 from containers.runtime import USER, Container, Refused, Runtime, Spec, call
 from harness import TOOL_TIMEOUT_S
+from madkv_http.web import Web
 from madkv_redis.resp import Speaker
 from lab.checks import at_once, require, wait_until
 from lab.processes import read
@@ -27,7 +28,7 @@ class Compose(Runtime):
     def _read_files(self):
         import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
         if (sources := read(f"{self.folder}/.env") + read(f"{self.folder}/compose.yaml")) != self._sources:
-            text = call("docker-compose", "--profile=tools", "config", cwd=self.folder)
+            text = call("docker-compose", "--profile=tools", "--profile=http", "config", cwd=self.folder)
             self._file, self._sources = yaml.safe_load(text.replace("$$", "$")), sources
         call("chown", USER, *(path for name in ("keys", "keys/*", "disk/*")
                               for path in glob.glob(f"{self.folder}/{name}")))
@@ -74,7 +75,9 @@ class Compose(Runtime):
         if words[0] != "compose":
             return super().docker(words, _given)
         self._read_files()
-        services = [name for name, service in self._file["services"].items() if "profiles" not in service]
+        active = {None, *re.findall(r"COMPOSE_PROFILES=(\w+)", read(f"{self.folder}/.env"))}
+        services = [name for name, service in self._file["services"].items()
+                    if service.get("profiles", [None])[0] in active]
         names = [word for word in words[2:] if not word.startswith("-")] or services
         match words[1:]:
             case ["config", "--services"]:
@@ -126,7 +129,12 @@ def test_containers_get_a_new_key_a_larger_disk_and_a_backup_from_before(place):
     with started(place) as compose:
         backups = re.findall(r"^\d\S*Z$", compose.twice(backup), re.M)
         require(len(backups) == 2, f"two runs have made {backups}")
+        compose.follow("HTTP clients")
         rotate(compose, "Rotating the containers' key", MANAGERS)
+        with Web(f"{compose.running['http'].address}:3680") as web:
+            token = read(f"{compose.folder}/keys/http.token").strip()
+            require(web.call("GET", "/v1/keys/fruit", Authorization=f"Bearer {token}").body == b"apple",
+                    "HTTP is not served")
         with timed_writes(MANAGERS):
             compose.follow("Moving to a larger disk")
             require(all(os.listdir(f"{compose.folder}/disk/s0-{number}") for number in range(3)), "the disk is unused")

@@ -130,6 +130,19 @@ def test_pods_get_the_right_image_a_larger_disk_new_settings_and_an_engine(place
         require("--engine=main" in cluster.pods["madkv-redis-0"].spec.command, "there is no engine")
 
 
+def test_sidecar_serves_http_in_the_pod_of_an_application(place):
+    import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
+    with started(place) as cluster:
+        cluster.follow("Applications")
+        patch = yaml.safe_load(read(f"{cluster.folder}/kubernetes/http-sidecar.yaml"))["spec"]
+        patch["template"]["spec"]["securityContext"] = {"fsGroup": 2000}   # the application's own
+        pod = Pod(cluster, "shop-0", patch)
+        wait_until("started", lambda: pod.ask("startup")[0] == pod.ask("liveness")[0] == 200)
+        said = pod.execute("curl", "--silent", "http://127.0.0.1:3680/v1/keys/fruit").succeeded()
+        require(said == "apple", f"curl has got {said!r}")
+        pod.delete()
+
+
 def kill(cluster, *names):
     for name in names:
         cluster.pods.pop(name).stop(signal.SIGKILL)

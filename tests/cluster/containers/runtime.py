@@ -27,7 +27,8 @@ from lab.processes import children, execute, read, running, write
 
 IMAGE_USER = re.search(r"^USER (\S+)$", read(f"{FILES}/Containerfile"), re.M)[1]
 USER = "4321"   # who follows the page
-PROGRAMS = ("madkv-admin", "madkv-client", "madkv-manager", "madkv-monitor", "madkv-redis", "madkv-server")
+PROGRAMS = ("madkv-admin", "madkv-client", "madkv-http", "madkv-manager", "madkv-monitor", "madkv-redis",
+            "madkv-server")
 # A test may shorten a wait for DNS by this factor, since its own DNS is late by so much less than 30 s.
 HASTE = float(os.environ.get("MADKV_CONTAINERS_HASTE", "10"))
 # Stands in for docker and kubectl, and passes their words and input to the test.
