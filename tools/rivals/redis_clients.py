@@ -28,32 +28,33 @@ class Server(NamedTuple):
         return self.processes
 
 
-def measure(command: str, depth: int, turn: rounds.Turn) -> rounds.Run:
+def measure(command: str, depth: int, turn: rounds.Turn, connections: int = CONNECTIONS,
+            keys: int = KEYS) -> rounds.Run:
     """redis-benchmark only counts, so a short run first finds how many commands take about the turn's time."""
     def run(calls: int) -> rounds.Run:
         done = execute(["redis-benchmark", "-p", str(turn.store.leader_port), "-t", command, "-P", str(depth), "-c",
-                        str(CONNECTIONS), "-n", str(calls), "-r", str(KEYS), "-d", str(VALUE_BYTES), "--csv"],
+                        str(connections), "-n", str(calls), "-r", str(keys), "-d", str(VALUE_BYTES), "--csv"],
                        joined=True, timeout=RUN_LIMIT_S)
         rows = list(csv.DictReader(done.stdout.splitlines()))
         if done.status != 0 or len(rows) != 1 or not rows[0].get("p99_latency_ms"):
             raise local.ClusterError(f"redis-benchmark: {done.stdout.strip()}")
         return {"tput": float(rows[0]["rps"]), "p99_us": 1000 * float(rows[0]["p99_latency_ms"])}
-    return run(max(int(run(PROBE_CALLS * depth * CONNECTIONS)["tput"] * turn.seconds), depth * CONNECTIONS))
+    return run(max(int(run(PROBE_CALLS * depth * connections)["tput"] * turn.seconds), depth * connections))
 
 
 @contextlib.contextmanager
-def madkv_redis() -> Iterator[Server]:
-    """Starts three replicas and a madkv-redis before them."""
+def front_end(program: str = "madkv-redis") -> Iterator[Server]:
+    """Starts three replicas and that program before them."""
     port = local.free_ports(1)[0]
     address = f"{local.HOST}:{port}"
-    with Measured(rf=3) as cluster, running(cluster.command("madkv-redis", "--listen", address)) as process:
-        wait_listening(process, address, "madkv-redis does not serve")
+    with Measured(rf=3) as cluster, running(cluster.command(program, "--listen", address)) as process:
+        wait_listening(process, address, f"{program} does not serve")
         yield Server(port, [process.pid, *cluster.pids()])
 
 
 def medians(redis: Callable[[], contextlib.AbstractContextManager[rounds.Store]], seconds: float,
             runs: int) -> rounds.Table:
     """Returns the median run of each point, by server."""
-    with rounds.started({"madkv": madkv_redis, "redis": redis}) as servers:
+    with rounds.started({"madkv": front_end, "redis": redis}) as servers:
         return rounds.table(servers, {name: rounds.Load(seconds, functools.partial(measure, *point))
                                       for name, point in POINTS.items()}, runs, turns=1)
