@@ -80,7 +80,9 @@ static void fill(void *owner)
 static void report_end(struct hold *self, const struct madkv_lease_status *status)
 {
     struct madkv *kv = self->ticket.kv;
-    if (status->state == MADKV_LEASE_FAILED) {
+    if (status->state == MADKV_LEASE_FAILED && !self->is_lock && status->token != 0) {
+        stream_fail(self->request, REFUSAL_UNKNOWN, "the key was written, but not renewed");
+    } else if (status->state == MADKV_LEASE_FAILED) {
         const bool exists = status->outcome == MADKV_LATE && !self->is_lock;
         stream_fail(self->request, exists ? REFUSAL_CONDITION : refusal_of(kv, status->outcome),
                     madkv_problem(kv));

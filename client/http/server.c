@@ -316,6 +316,10 @@ void server_end(struct server **server)
     struct server *self = *server;
     struct connection *one;
     const int64_t grace_ms = loop_now_ms() + GRACE_MS;
+    /* An EventSource tries again after a refused connection, but never after a 503. */
+    const MHD_socket listener = MHD_quiesce_daemon(self->daemon);
+    if (listener != MHD_INVALID_SOCKET)
+        close(listener);
     LIST_FOREACH(one, &self->connections, link)
     {
         const struct request *request = one->request;

@@ -106,6 +106,11 @@ void stream_end(struct request *request)
     request_wake(request);
 }
 
+bool stream_has_ended(const struct request *request)
+{
+    return request->stream->fill == NULL;
+}
+
 void stream_keep_alive(struct request *request, int64_t now_ms)
 {
     struct stream *self = request->stream;

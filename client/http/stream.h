@@ -17,6 +17,7 @@ bool stream_add(struct request *request, const char *name, const char *id, json_
 void stream_fail(struct request *request, enum refusal why, const char *message);
 /* Ends the stream behind its events, and calls `fill` no more. */
 void stream_end(struct request *request);
+bool stream_has_ended(const struct request *request);
 /* Sends a comment if the stream has long been silent, so that both ends notice a dead connection.
  */
 void stream_keep_alive(struct request *request, int64_t now_ms);

@@ -50,6 +50,8 @@ static void fill(void *owner)
                                   madkv_place(kv, self->ticket.number), data);
         }
     }
+    if (stream_has_ended(self->request))
+        store_drop(&self->ticket); /* an event found no room, so the library's events go now */
 }
 
 static void fail(struct watch *self, enum refusal why, const char *message)

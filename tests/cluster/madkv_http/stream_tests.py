@@ -114,6 +114,8 @@ def test_http_front_end_that_ends_releases_only_the_locks_that_holders_give_up(p
         front.process.terminate()
         polite.until("lost")
         waiter.until("failed")
+        with pytest.raises(ConnectionRefusedError):   # a 503 would end a browser's EventSource for good
+            front.open("GET", "/v1/watch")
         polite.close()
         require_ends_well(front.process)
         other.web().call("GET", "/v1/locks/polite").refused(404, "not_found")
