@@ -93,6 +93,14 @@ static void replace(struct base *self, const struct compaction_file *file, wire_
     pthread_mutex_unlock(&self->view_lock);
 }
 
+/* Damage to what is derived from the pairs costs no state: its reader finds it, and does without. */
+static bool may_copy(const char *table, struct span key, struct span record)
+{
+    bool is_derived = strcmp(table, EXPIRY_NAME) == 0 ||
+                      (strcmp(table, RUNS_NAME) == 0 && key.size == RUNS_NUMBER_BYTES);
+    return is_derived || base_is_sound(table, key, record);
+}
+
 /* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. Free
  * pages let a replica take writes on a disk that would otherwise count as full, so the file is not
  * compacted if the disk would still be nearly full afterwards. */
@@ -114,7 +122,7 @@ static wire_time step(void *base, wire_time now)
                                    .count = base_table_count(self),
                                    .large = {self->current, RUNS, EXPIRIES},
                                    .large_count = 1 + base_table_count(self) - RUNS,
-                                   .is_sound = base_is_sound,
+                                   .is_sound = may_copy,
                                    .failed = base_on_assertion,
                                    .step_bytes = STEP_BYTES,
                                    .limit_bytes = size.limit_bytes,

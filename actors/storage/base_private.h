@@ -50,7 +50,8 @@ struct base_expiry {
     _Atomic uint64_t bytes;  /* of its table */
     const struct smr_expiry_changes
         *changes; /* of the checkpoint under way; NULL: it drops the index */
-    uint64_t (*time_of)(struct span head); /* as last announced, or NULL */
+    uint64_t (*_Atomic time_of)(struct span head); /* as last announced, or NULL */
+    atomic_bool is_lost; /* it is damaged, so the next step begins another one */
 };
 
 struct base {
@@ -164,6 +165,8 @@ struct buf *base_view_image(void *self);
 uint64_t base_view_pairs(void *self);
 uint64_t base_view_bytes(void *self);
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context);
+enum wire_error base_view_scan_expiries(void *self, struct smr_expiry after,
+                                        smr_expiry_visit *visit, void *context);
 bool base_view_is_dear(void *self);
 bool base_view_starves(void *self);
 void base_view_close(void *self);
@@ -238,6 +241,8 @@ bool base_merge_step(struct base *self);
 /* --- expiry/expiry_write.c --------------------------------------------------------------------- */
 
 void base_announce_expiries(void *base, const struct smr_expiry_changes *changes);
+/* time_of may be NULL. */
+void base_lose_expiries(void *base, uint64_t (*time_of)(struct span head));
 /* Call it in the transaction that writes the image. Without announced changes it drops the index. */
 void base_expiry_write(struct base *self);
 /* Call it between transactions. Returns false if no step was due, or the disk had no room. */

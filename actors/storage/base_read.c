@@ -118,10 +118,10 @@ void base_prefetch(void *base, const struct smr_lookup *lookups, size_t count)
     pthread_mutex_unlock(&self->read_lock);
 }
 
-bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit, void *context)
+static enum wire_error scan_expiries(struct base *self, MDB_txn *txn, struct smr_expiry after,
+                                     smr_expiry_visit *visit, void *context)
 {
-    struct base *self = base;
-    struct expiry_cursor cursor = {.txn = begin_reading(self)};
+    struct expiry_cursor cursor = {.txn = txn};
     struct expiry_list list;
     struct smr_expiry entry;
     bool holds;
@@ -132,10 +132,23 @@ bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *v
     while (code == 0 && (code = expiry_cursor_next(&cursor, &entry, &holds)) == 0 &&
            visit(context, entry, holds))
         continue;
+    if (code == MDB_CORRUPTED)
+        return WIRE_DAMAGED;
     if (code != 0 && code != MDB_NOTFOUND)
         base_die(self, "cannot read", code);
+    return list.is_whole ? WIRE_OK : WIRE_NOT_FOUND;
+}
+
+bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit, void *context)
+{
+    struct base *self = base;
+    if (atomic_load(&self->expiry.is_lost))
+        return false;
+    enum wire_error error = scan_expiries(self, begin_reading(self), after, visit, context);
     end_reading(self);
-    return list.is_whole;
+    if (error == WIRE_DAMAGED)
+        base_lose_expiries(self, NULL);
+    return error == WIRE_OK;
 }
 
 struct buf *base_image(void *base)
@@ -237,6 +250,7 @@ void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *
 /* --- views: any thread ------------------------------------------------------------------------ */
 
 struct view {
+    bool has_expiries; /* that table was made before the view, which else may not use it */
     struct base *base; /* of what */
     MDB_txn *txn;      /* as of when */
     struct runs runs;  /* where the pairs were then */
@@ -253,6 +267,7 @@ void *base_view_open(void *base)
     atomic_store(&self->unpinned, atomic_load(&self->unused));
     atomic_store(&self->viewed, true);
     pthread_mutex_unlock(&self->view_lock);
+    view->has_expiries = atomic_load(&self->expiry.bytes) > 0;
     view->extent = database_extent(self->env);
     view->fillings = atomic_load(&self->fillings);
     int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
@@ -297,6 +312,14 @@ void base_view_scan(void *self, struct span from, bool after, smr_base_visit *vi
     scan(view->base, view->txn, (struct start){&view->runs, from, after, true, NULL, false}, visit,
          context);
     page_cache_note_misses(&view->base->cache, page_cache_thread_waits() - waits);
+}
+
+enum wire_error base_view_scan_expiries(void *self, struct smr_expiry after,
+                                        smr_expiry_visit *visit, void *context)
+{
+    const struct view *view = self;
+    return view->has_expiries ? scan_expiries(view->base, view->txn, after, visit, context)
+                              : WIRE_NOT_FOUND;
 }
 
 /* The pages that the view pins cost nothing until the file has to grow. The few small checkpoints

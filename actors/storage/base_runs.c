@@ -218,13 +218,33 @@ uint64_t base_write_collected(struct base *self)
 
 /* --- after a start ----------------------------------------------------------------------------- */
 
+/* In place of a list that is damaged. */
+static void filter_keys(struct base *self, MDB_txn *txn, MDB_dbi table, uint32_t run)
+{
+    const struct runs one = {.table = table, .first = run, .end = run + 1};
+    struct runs_cursor cursor;
+    int code = runs_cursor_open(&cursor, &one, txn, span_of(NULL, 0), false);
+    for (; code == 0; code = runs_cursor_next(&cursor)) {
+        base_open_record(self, cursor.heap[0].key, database_span(cursor.heap[0].record));
+        run_filter_add(self->filter, run, wire_hash(cursor.heap[0].key));
+    }
+    runs_cursor_close(&cursor);
+    if (code != MDB_NOTFOUND)
+        base_die(self, "cannot read", code);
+}
+
 void base_fill_filter(struct base *self, MDB_txn *txn)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
     struct runs runs = base_runs(self, txn);
     for (uint32_t run = runs.first; run < runs.end; run++) {
-        struct span hashes =
-            base_find(self, txn, runs.table, runs_key(run, span_of(NULL, 0), room));
+        MDB_val key = database_val(runs_key(run, span_of(NULL, 0), room)), record;
+        if (mdb_get(txn, runs.table, &key, &record) == 0 &&
+            !base_is_sound(RUNS_NAME, database_span(key), database_span(record))) {
+            filter_keys(self, txn, runs.table, run);
+            continue;
+        }
+        struct span hashes = base_find(self, txn, runs.table, database_span(key));
         if (hashes.size == 0)
             base_damaged(self, "the list of a run's keys is gone");
         for (size_t at = 0; at + sizeof(uint64_t) <= hashes.size; at += sizeof(uint64_t))

@@ -735,6 +735,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .unfreeze = kv_unfreeze,
         .restore = kv_restore,
         .fits = kv_store_fits,
+        .expiry_of = kv_value_expiry,
         .for_backups = kv_store_for_backups,
     };
     struct kv_machine *self = wire_calloc(1, sizeof *self);

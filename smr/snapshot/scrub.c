@@ -5,6 +5,7 @@
 
 #define REST (20 * WIRE_MS) /* after a piece */
 #define SHARE 10            /* of the time, one part at most is spent comparing */
+#define ENTRY_BYTES 32      /* of the expiry index, beside its key */
 #define PAIR_BYTES 256      /* a pair counts so many more: it takes time however small it is */
 
 /* --- the sum ---------------------------------------------------------------------------------- */
@@ -73,31 +74,48 @@ void smr_scrub_note_done(struct smr_scrub *self, wire_time now, bool fits)
 }
 
 struct piece {
-    struct smr_sum *sum; /* what is added to */
-    size_t left;         /* bytes still to be read */
-    bool more;           /* pairs are left behind it */
+    struct smr_scrub *scrub; /* what is added to */
+    size_t left;             /* bytes still to be read */
+    bool more;               /* pairs or entries are left behind it */
 };
+
+/* Returns false if the piece is full. */
+static bool take(struct piece *piece, size_t bytes)
+{
+    piece->more = piece->left == 0;
+    piece->left -= bytes < piece->left ? bytes : piece->left;
+    return !piece->more;
+}
 
 static bool add_pair(void *context, struct span key, struct span value)
 {
     struct piece *piece = context;
-    size_t bytes = key.size + value.size + PAIR_BYTES;
-    piece->more = piece->left == 0;
-    if (piece->more)
+    struct smr_scrub *self = piece->scrub;
+    if (!take(piece, key.size + value.size + PAIR_BYTES))
         return false;
-    smr_sum_add(piece->sum, key, value);
-    piece->left -= bytes < piece->left ? bytes : piece->left;
+    smr_sum_add(&self->sum, key, value);
+    uint64_t expiry =
+        self->machine.ops->expiry_of == NULL ? 0 : self->machine.ops->expiry_of(value);
+    self->expiry_sum += expiry == 0 ? 0 : wire_hash_seeded(key, expiry);
     return true;
 }
 
-static void end(struct smr_scrub *self, wire_time now)
+static bool add_entry(void *context, struct smr_expiry entry, bool holds)
 {
-    const struct smr_base_ops *ops = self->machine.base->ops;
-    struct buf *image = ops->view_image(self->view);
+    struct piece *piece = context;
+    struct smr_scrub *self = piece->scrub;
+    if (entry.key.size > sizeof self->sum.key || !take(piece, entry.key.size + ENTRY_BYTES))
+        return false;
+    self->expiry_sum -= holds ? wire_hash_seeded(entry.key, entry.time_ms) : 0;
+    self->entry_ms = entry.time_ms;
+    self->sum.key_size = entry.key.size;
+    memcpy(self->sum.key, entry.key.data, entry.key.size);
+    return true;
+}
+
+static void end(struct smr_scrub *self, wire_time now, bool fits)
+{
     wire_time took = now - self->begun;
-    bool fits = image == NULL ? self->sum.totals.pairs == 0 /* no checkpoint was ever made */
-                              : smr_sum_fits(&self->sum, &self->machine, buf_span(image));
-    buf_unref(&image);
     close_view(self);
     if (fits)
         self->verified = self->begun;
@@ -106,16 +124,47 @@ static void end(struct smr_scrub *self, wire_time now)
         self->deadline = now + SHARE * took;
 }
 
+static void read_index(struct smr_scrub *self, wire_time now)
+{
+    const struct smr_base *base = self->machine.base;
+    struct piece piece = {.scrub = self, .left = self->piece_bytes};
+    const struct smr_expiry last = {self->entry_ms, smr_sum_key(&self->sum)};
+    enum wire_error error = base->ops->view_scan_expiries(self->view, last, add_entry, &piece);
+    if (error == WIRE_OK && piece.more)
+        return;
+    if (error == WIRE_DAMAGED || (error == WIRE_OK && self->expiry_sum != 0)) {
+        self->counters->indexes_unfit++;
+        base->ops->lose_expiries(base->self, self->machine.ops->expiry_of);
+    }
+    end(self, now, true);
+}
+
+static void read_pairs(struct smr_scrub *self, wire_time now)
+{
+    const struct smr_base_ops *ops = self->machine.base->ops;
+    struct piece piece = {.scrub = self, .left = self->piece_bytes};
+    struct span last = smr_sum_key(&self->sum);
+    ops->view_scan(self->view, last, last.size > 0, add_pair, &piece);
+    if (piece.more && self->sum.ascends)
+        return;
+    struct buf *image = ops->view_image(self->view);
+    bool fits = image == NULL ? self->sum.totals.pairs == 0 /* no checkpoint was ever made */
+                              : smr_sum_fits(&self->sum, &self->machine, buf_span(image));
+    buf_unref(&image);
+    self->is_at_index = fits && ops->view_scan_expiries != NULL;
+    self->entry_ms = self->sum.key_size = 0;
+    if (!self->is_at_index)
+        end(self, now, fits);
+}
+
 static void go_on(struct smr_scrub *self, wire_time now)
 {
     assert(self->view != NULL && self->sum.ascends);
-    const struct smr_base_ops *ops = self->machine.base->ops;
-    struct piece piece = {.sum = &self->sum, .left = self->piece_bytes};
-    struct span last = smr_sum_key(&self->sum);
     self->deadline = now + REST;
-    ops->view_scan(self->view, last, last.size > 0, add_pair, &piece);
-    if (!piece.more || !self->sum.ascends)
-        end(self, now);
+    if (!self->is_at_index)
+        read_pairs(self, now);
+    if (self->is_at_index)
+        read_index(self, now);
 }
 
 void smr_scrub_wake(struct smr_scrub *self, wire_time now)
@@ -130,6 +179,8 @@ void smr_scrub_wake(struct smr_scrub *self, wire_time now)
     if (self->view == NULL) {
         self->view = base->ops->view_open(base->self);
         self->begun = now;
+        self->is_at_index = false;
+        self->expiry_sum = 0;
         smr_sum_begin(&self->sum);
     }
     if (base->ops->view_is_dear(self->view))

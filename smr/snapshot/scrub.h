@@ -7,6 +7,9 @@
  * the base loses everything it has (lose of smr/base.h): until then a hidden pair is wrongly absent
  * here.
  *
+ * The expiry index is derived from the pairs, so a second sum compares it with them. If that one
+ * differs, the base only builds the index anew.
+ *
  * The streamer drives it, in its own thread, a piece at a time with a rest after each: some 50
  * MB/s. All pieces read one view of the base. That view costs room: what checkpoints free meanwhile
  * cannot be used again, so the file grows by what they write, for 20 s for each GB of the state. So
@@ -47,6 +50,9 @@ struct smr_scrub {
     struct smr_counters *counters; /* the streamer's */
     void *view;                    /* of the base, while a comparison is under way; else NULL */
     struct smr_sum sum;            /* of the pairs in it so far */
+    bool is_at_index;              /* those are all, and they fit the image */
+    uint64_t expiry_sum;           /* of their expiries, less that of the index's entries so far */
+    uint64_t entry_ms;             /* the last entry's expiry; `sum` has its key */
     wire_time begun;               /* when */
     wire_time verified; /* when the last one that found no fault was begun; 0: none has */
     wire_time deadline; /* the next piece, or the next comparison; 0: the role was not woken yet */

@@ -27,6 +27,7 @@ struct task {
     wire_time ordered_at;                  /* when it first took the order */
     unsigned orders;                       /* number of orders that it has taken */
     bool is_done;                          /* its saved pairs are right, or see `problem` */
+    bool has_new_index;                    /* its index of TTLs did not fit them */
     const char *problem;                   /* a static text; NULL: none */
 };
 
@@ -63,6 +64,8 @@ static uint64_t advance(struct task *task)
     uint64_t since_order_ms = (uint64_t)((client_clock() - task->ordered_at) / WIRE_MS);
     uint64_t pairs = status_number(&status, "streamer.verifying_pairs", 0);
     bool is_idle = status_number(&status, "streamer.verifying", 1) == 0;
+    task->has_new_index = status_number(&status, "streamer.indexes_unfit", 0) >
+                          picture_figure(task->replica, "streamer.indexes_unfit").value;
     if (status.error != WIRE_OK || status.sender.start != task->replica->sender.start)
         fail(task, "has stopped or restarted: its log says whether it found damage");
     else if (task->orders > 0 &&
@@ -146,10 +149,13 @@ static size_t report(const struct admin *admin, const struct picture *picture,
             wire_say("%s %s", node, problem);
         else if (!admin->json)
             printf("%s has all its pairs, and its group's state at slot %" PRIu64 "\n", node, slot);
+        if (tasks[i].has_new_index)
+            wire_say("%s had a damaged index of TTLs, and builds it anew from its pairs", node);
         json_open(&json, '{');
         json_text_member(&json, "node", node);
         json_known_member(&json, "slot", problem == NULL, slot);
         json_text_member(&json, "problem", problem);
+        json_bool_member(&json, "has_new_index", tasks[i].has_new_index);
         json_close(&json, '}');
     }
     json_close(&json, ']');
@@ -191,7 +197,8 @@ const struct admin_command admin_verify = {
     .name = "verify",
     .arguments = "",
     .purpose = "check that all replicas of each group hold the same data",
-    .more = "Each replica reads all its saved pairs while it serves, at some 50 MB/s. Then the\n"
+    .more = "Each replica reads all its saved pairs while it serves, at some 50 MB/s, and\n"
+            "compares its index of TTLs with them; it rebuilds a wrong index by itself. Then the\n"
             "replicas of each group compare digests of their state. A key that may read is\n"
             "enough. The exit status is 5 unless every replica is verified.",
     .run = run,

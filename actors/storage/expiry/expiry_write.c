@@ -2,7 +2,7 @@
  *
  * A checkpoint adds its run in the transaction that has its image. Short steps between checkpoints
  * merge runs. They also build the index from the pairs where there was none: after an upgrade, a
- * snapshot or a full disk. The applier can do without the index, so a checkpoint that is short of
+ * snapshot, damage or a full disk. The applier can do without the index, so a checkpoint that is short of
  * space deletes the list, and a step then frees the blocks. The checkpointer's thread. */
 #include <assert.h>
 #include <errno.h>
@@ -10,6 +10,7 @@
 
 #include "actors/os/crash.h"
 #include "actors/storage/base_private.h"
+#include "wire/cli/say.h"
 
 enum {
     BLOCK_BYTES = 1984, /* two blocks fill a page */
@@ -194,7 +195,9 @@ static void write_step(struct base *self, struct expiry_list *list, struct expir
     int code =
         target != NULL ? merge_some(self, reader, list, target) : build_some(self, reader, list);
     mdb_txn_abort(reader);
-    if (code != 0 && code != MDB_NOTFOUND)
+    if (code == MDB_CORRUPTED && target != NULL)
+        base_lose_expiries(self, NULL);
+    else if (code != 0 && code != MDB_NOTFOUND)
         self->code = code;
     put_list(self, list);
     size_t kept_bytes = atomic_load(&self->kept_bytes) + STORE_RESERVE_BYTES;
@@ -214,21 +217,66 @@ static bool has_space(const struct base *self)
     return !atomic_load(&self->full) && !base_is_short(self);
 }
 
+/* Freeing the pages of a broken tree could free those of pairs, so only records may be damaged. */
+static int check_tree(const struct base *self)
+{
+    MDB_cursor *cursor;
+    MDB_val key;
+    uint8_t last[EXPIRY_KEY_BYTES];
+    uint64_t count = 0;
+    int code = mdb_cursor_open(self->writer, self->tables[EXPIRIES], &cursor);
+    if (code != 0)
+        return code;
+    while ((code = mdb_cursor_get(cursor, &key, NULL, MDB_NEXT)) == 0 &&
+           key.mv_size == sizeof last &&
+           (count++ == 0 || memcmp(last, key.mv_data, sizeof last) < 0))
+        memcpy(last, key.mv_data, sizeof last);
+    mdb_cursor_close(cursor);
+    return code == MDB_NOTFOUND && count == base_count(self, self->tables[EXPIRIES])
+               ? 0
+               : MDB_CORRUPTED;
+}
+
+static void begin_anew(struct base *self)
+{
+    if (self->code == 0)
+        self->code = check_tree(self);
+    free_blocks(self);
+    if (has_space(self))
+        put_list(self, &(struct expiry_list){0});
+}
+
+void base_lose_expiries(void *base, uint64_t (*time_of)(struct span head))
+{
+    struct base *self = base;
+    if (time_of != NULL)
+        self->expiry.time_of = time_of;
+    if (!atomic_exchange(&self->expiry.is_lost, true))
+        wire_warn("backer_path '%s': the index of TTLs is damaged; this replica builds it anew "
+                  "from its pairs",
+                  self->directory);
+}
+
 bool base_expiry_step(struct base *self)
 {
     struct expiry_list list = self->expiry.list;
     struct expiry_run *target = plan_merge(&list);
+    bool is_lost = atomic_load(&self->expiry.is_lost);
     bool builds = !list.is_whole && self->expiry.time_of != NULL && list.count < EXPIRY_RUNS_MAX;
     bool is_due = self->expiry.has_list ? (target != NULL || builds) && has_space(self)
                                         : atomic_load(&self->expiry.bytes) > 0;
-    if (!is_due)
+    if (!is_due && !is_lost)
         return false;
     base_begin_writing(self, false);
-    if (self->expiry.has_list)
+    if (is_lost)
+        begin_anew(self);
+    else if (self->expiry.has_list)
         write_step(self, &list, target);
     else
         free_blocks(self);
     bool is_done = !base_end_transaction(self);
+    if (is_lost && is_done)
+        atomic_store(&self->expiry.is_lost, false);
     crash_at(CRASH_MERGE_STEP);
     atomic_store(&self->unused, self->room.unused);
     base_measure(self);
@@ -239,7 +287,9 @@ void base_expiry_measure(struct base *self, MDB_txn *txn)
 {
     MDB_dbi table = self->tables[EXPIRIES];
     int code = expiry_list_load(&self->expiry.list, txn, table);
-    if (code != 0 && code != MDB_NOTFOUND)
+    if (code == MDB_CORRUPTED)
+        base_lose_expiries(self, NULL);
+    else if (code != 0 && code != MDB_NOTFOUND)
         base_die(self, "cannot read", code);
     self->expiry.has_list = code == 0;
     atomic_store(&self->expiry.bytes, table == 0 ? 0 : database_table_bytes(txn, table));
@@ -267,7 +317,8 @@ void base_announce_expiries(void *base, const struct smr_expiry_changes *changes
     bool begins =
         (changes->count > 0 || !changes->had_none) && atomic_load(&self->expiry.bytes) == 0;
     if ((self->expiry.has_list || begins) && base_has_format(self, WIRE_RECORD_FORMAT_EXPIRIES) &&
-        self->expiry.list.count < EXPIRY_RUNS_MAX && has_space(self))
+        self->expiry.list.count < EXPIRY_RUNS_MAX && has_space(self) &&
+        !atomic_load(&self->expiry.is_lost))
         self->expiry.changes = changes;
 }
 
