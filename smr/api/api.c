@@ -79,6 +79,10 @@ static void receive_from_client(struct api *self, wire_time now, const struct wi
         api_receive_order(self, now, m, out);
     else if (m->type == WIRE_MESSAGE_SNAPSHOT_ASK)
         api_ask_snapshot(self, now, m, out);
+    else if (m->type == WIRE_MESSAGE_LOG_ASK)
+        api_ask_log(self, now, m, out);
+    else if (m->type == WIRE_MESSAGE_RESTORING)
+        api_note_restore(self, now, m, out);
     else
         self->counters.senseless_messages++;
 }
@@ -131,6 +135,9 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_SNAPSHOT:
     case WIRE_MESSAGE_SNAPSHOT_DENIED:
         api_pass_snapshot(self, m, out);
+        break;
+    case WIRE_MESSAGE_LOG:
+        api_pass_log(self, m, out);
         break;
     case WIRE_MESSAGE_SKIPPED:
         receive_skipped(self, now, out);
@@ -214,6 +221,7 @@ static void api_wake(void *role, wire_time now, struct smr_out *out)
     if (self->order.open && self->order.deadline <= now)
         api_end_order(self, WIRE_ADMIN_FAILED, out);
     smr_quest_wake(&self->quest, now, out);
+    api_limit_pause(self, now, out);
     check(self);
 }
 
@@ -233,6 +241,7 @@ static wire_time api_deadline(const void *role)
     if (api_waiting_deadline(self) < deadline)
         deadline = api_waiting_deadline(self);
     deadline = wire_time_min(deadline, api_queue_deadline(self));
+    deadline = wire_time_min(deadline, api_pause_deadline(self));
     if (smr_quest_deadline(&self->quest) < deadline)
         deadline = smr_quest_deadline(&self->quest);
     for (int i = 0; i < STATUS_ASKS_MAX; i++) {

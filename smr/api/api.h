@@ -1,7 +1,8 @@
 /* The API: takes clients' calls, hands them to the proposer in fair turns or refuses them, and gives the
  * answers back to whoever asked.
  *
- * Takes REQUEST, STATUS_ASK, ADMIN and SNAPSHOT_ASK from clients; RESULT, PRESSURE, SKIPPED, WOKEN and CHORE from the applier;
+ * Takes REQUEST, STATUS_ASK, ADMIN, SNAPSHOT_ASK, LOG_ASK and RESTORING from clients; LOG from the acceptor;
+ * RESULT, PRESSURE, SKIPPED, WOKEN and CHORE from the applier;
  * REFUSED, LEADERSHIP, LEASE and LEASE_OVER from the proposer; SNAPSHOT and SNAPSHOT_DENIED from the streamer; CONDUCTED
  * from the conductor; STATUS, FEATURES and ADMIN_DONE from siblings. Nothing from the
  * network is trusted: a request is classified by its bytes before anything is kept of it. What a refusal says

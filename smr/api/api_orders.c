@@ -22,6 +22,7 @@ static enum wire_role role_for(uint8_t action)
     return action == WIRE_ADMIN_CHECKPOINT  ? WIRE_ROLE_APPLIER
            : action == WIRE_ADMIN_KEEP      ? WIRE_ROLE_ACCEPTOR
            : action == WIRE_ADMIN_BOOTSTRAP ? WIRE_ROLE_ACCEPTOR
+           : action == WIRE_ADMIN_FINALIZE  ? WIRE_ROLE_ACCEPTOR
            : action == WIRE_ADMIN_VERIFY    ? WIRE_ROLE_STREAMER
                                             : WIRE_ROLE_PROPOSER;
 }
@@ -57,6 +58,7 @@ static void audit(struct api *self, wire_time now, const struct wire_message *m,
         [WIRE_ADMIN_PREFER] = {"sets the preferred leader to ", true},
         [WIRE_ADMIN_KEEP] = {"orders this replica to keep the data of ", true},
         [WIRE_ADMIN_BOOTSTRAP] = {"orders a bootstrap", false},
+        [WIRE_ADMIN_FINALIZE] = {"closes the way back to earlier releases", false},
     };
     char node[WIRE_NODE_TEXT_MAX] = "none";
     if (orders[m->admin.action].text == NULL)
@@ -91,6 +93,10 @@ void api_receive_order(struct api *self, wire_time now, const struct wire_messag
     if (prefers) {
         api_order_preference(self, now, m->admin.replica, out);
         return;
+    }
+    if (m->admin.action == WIRE_ADMIN_FINALIZE) {
+        self->compatible_with = NULL;
+        smr_quest_offer(&self->quest, self->machine->features);
     }
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN, role_for(m->admin.action));

@@ -52,6 +52,13 @@ bool api_rations_pause(const struct api *self, wire_time now, const struct wire_
            self->pauses.repaid_at - now > WIRE_PAUSES_AT_ONCE * (WIRE_PAUSE_SHARE * PAUSE_TIME);
 }
 
+static void note_end_of_pause(struct pauses *pauses, wire_time now)
+{
+    if (now - pauses->since < PAUSE_TIME)
+        pauses->repaid_at -= WIRE_PAUSE_SHARE * (PAUSE_TIME - (now - pauses->since));
+    pauses->slot = 0;
+}
+
 /* A pause is charged in full when it begins, and its RESUME gives the unused time back. */
 void api_count_pause(struct api *self, wire_time now, const struct wire_message *m)
 {
@@ -62,11 +69,32 @@ void api_count_pause(struct api *self, wire_time now, const struct wire_message 
         return;
     if (call->kind == WIRE_CALL_PAUSE && slot != pauses->slot) {
         wire_time from = pauses->repaid_at > now ? pauses->repaid_at : now;
-        *pauses = (struct pauses){
-            .repaid_at = from + WIRE_PAUSE_SHARE * PAUSE_TIME, .slot = slot, .since = now};
-    } else if (call->kind == WIRE_CALL_RESUME && slot == pauses->slot &&
-               now - pauses->since < PAUSE_TIME) {
-        pauses->repaid_at -= WIRE_PAUSE_SHARE * (PAUSE_TIME - (now - pauses->since));
-        pauses->slot = 0;
+        uint64_t limit_ms = call->number >> WIRE_PAUSE_LIMIT_SHIFT;
+        *pauses =
+            (struct pauses){.repaid_at = from + WIRE_PAUSE_SHARE * PAUSE_TIME,
+                            .slot = slot,
+                            .since = now,
+                            .id = call->session,
+                            .limit = limit_ms < WIRE_PAUSE_MS ? (wire_time)limit_ms * WIRE_MS : 0};
+    } else if (call->kind == WIRE_CALL_RESUME && slot == pauses->slot) {
+        note_end_of_pause(pauses, now);
     }
+}
+
+wire_time api_pause_deadline(const struct api *self)
+{
+    const struct pauses *pauses = &self->pauses;
+    return pauses->slot == 0 || pauses->limit == 0 ? WIRE_NEVER : pauses->since + pauses->limit;
+}
+
+/* If this RESUME gets lost, log time ends the pause. It has tag 0, since no client waits for it. */
+void api_limit_pause(struct api *self, wire_time now, struct smr_out *out)
+{
+    const struct wire_command resume = {
+        .kind = WIRE_CALL_RESUME, .session = self->pauses.id, .number = self->pauses.slot};
+    if (now < api_pause_deadline(self))
+        return;
+    if (self->leading)
+        api_submit(self, now, &resume, out);
+    note_end_of_pause(&self->pauses, now);
 }

@@ -134,6 +134,8 @@ struct pauses {
     wire_time repaid_at; /* from then on all pauses so far are within their share of the time */
     wire_slot slot;      /* where the last one began; 0: it was ended */
     wire_time since;     /* when */
+    uint64_t id;         /* its name */
+    wire_time limit;     /* this replica ends it after that long; 0: only its coordinator does */
 };
 
 /* What the proposer said last about its lease. */
@@ -260,6 +262,7 @@ struct api {
     uint32_t health_number;                  /* counts the empty commands; in their tags */
     struct order order;                      /* the one under way */
     struct reader reader;                    /* one at a time */
+    uint64_t follower;                       /* the last connection that has read the log */
     struct pauses pauses;                    /* see api_rations_pause */
     struct wire_writer scratch;              /* for encoding entries */
     struct wire_histogram
@@ -382,6 +385,10 @@ void api_refuse(struct api *self, const struct wire_message *m, enum wire_status
 bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m);
 /* Charges or refunds the time of a pause. Call it with a RESULT before its call is answered. */
 void api_count_pause(struct api *self, wire_time now, const struct wire_message *m);
+/* Returns when the pause in force reaches its limit (wire/log/call.h), or WIRE_NEVER. */
+wire_time api_pause_deadline(const struct api *self);
+/* Orders its RESUME if that time has come. */
+void api_limit_pause(struct api *self, wire_time now, struct smr_out *out);
 
 /* --- api_orders.c ----------------------------------------------------------------------------- */
 
@@ -525,5 +532,12 @@ void api_health_figures(const struct api *self, wire_time now, struct wire_write
 void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message *m,
                       struct smr_out *out);
 void api_pass_snapshot(struct api *self, const struct wire_message *m, struct smr_out *out);
+/* LOG_ASK of a client, and what the acceptor answers. */
+void api_ask_log(struct api *self, wire_time now, const struct wire_message *m,
+                 struct smr_out *out);
+void api_pass_log(struct api *self, const struct wire_message *m, struct smr_out *out);
+/* RESTORING of a client. */
+void api_note_restore(struct api *self, wire_time now, const struct wire_message *m,
+                      struct smr_out *out);
 
 #endif

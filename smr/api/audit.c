@@ -37,6 +37,13 @@ void smr_audit_order(struct smr_audit *self, wire_time now, const struct wire_cl
         say(self, client, deed, out);
 }
 
+void smr_audit_notice(struct smr_audit *self, wire_time now, const struct wire_client *client,
+                      struct span deed, struct smr_out *out)
+{
+    if (may_say(&self->notices, now, "uses of backups", out))
+        say(self, client, deed, out);
+}
+
 bool smr_deletes_add(struct smr_deletes *self, wire_time now, const struct smr_review *review)
 {
     if (self->count == 0 || now - self->since >= MINUTE)

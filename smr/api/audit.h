@@ -1,4 +1,4 @@
-/* Log lines that name a doer: for each order, and for deletes in bulk. Each of the two has its own
+/* Log lines that name a doer: for orders, deletes in bulk and uses of backups. Each kind has its own
  * bound, so that no writer can push orders out of the log. Pure, of the API's thread. */
 #ifndef MADKV_SMR_AUDIT_H
 #define MADKV_SMR_AUDIT_H
@@ -19,7 +19,7 @@ struct smr_audit_rate {
 /* Zero-initialise it, and set `admission`. */
 struct smr_audit {
     const struct wire_admission *admission;
-    struct smr_audit_rate orders, deletes;
+    struct smr_audit_rate orders, deletes, notices;
 };
 
 /* One client's recent deletes. Zero-initialised is none. */
@@ -33,6 +33,9 @@ struct smr_deletes {
 /* deed: the rest of a sentence about the client, such as "orders a checkpoint". */
 void smr_audit_order(struct smr_audit *self, wire_time now, const struct wire_client *client,
                      struct span deed, struct smr_out *out);
+/* Likewise, for a use of a backup that is no order. */
+void smr_audit_notice(struct smr_audit *self, wire_time now, const struct wire_client *client,
+                      struct span deed, struct smr_out *out);
 /* Returns true if a line is due: at SMR_BULK_DELETES, and then whenever the count has grown tenfold. */
 bool smr_deletes_add(struct smr_deletes *self, wire_time now, const struct smr_review *review);
 void smr_audit_deletes(struct smr_audit *self, wire_time now, const struct wire_client *client,

@@ -12,9 +12,14 @@ void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
     *self = (struct smr_quest){
         .self = *api,
         .replica_count = config->replica_count,
-        .offered = known & ~config->withheld & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES,
         /* No older program runs QuePaxa, so none has founded such a group. */
         .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
+    smr_quest_offer(self, known & ~config->withheld);
+}
+
+void smr_quest_offer(struct smr_quest *self, uint64_t features)
+{
+    self->offered = features & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES;
 }
 
 static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)

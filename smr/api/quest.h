@@ -17,6 +17,7 @@
  * A replica that is silent makes the call wait, unless the call is optional.
  *
  * A replica does not offer the features of smr_config.withheld, and so counts as an older one here.
+ * The order FINALIZE ends that for the life of its process.
  *
  * Any question or order may get lost: the leader repeats both. */
 #ifndef MADKV_SMR_QUEST_H
@@ -58,6 +59,8 @@ struct smr_quest {
 
 void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
                     const struct smr_config *config, uint64_t known);
+/* From now on this replica offers these features. */
+void smr_quest_offer(struct smr_quest *self, uint64_t features);
 /* A leadership of this replica begins, with that LEADERSHIP. Call it before any call is handed on. */
 void smr_quest_lead(struct smr_quest *self, wire_time now, const struct wire_leadership_body *told,
                     struct smr_out *out);

@@ -43,4 +43,8 @@ bool smr_applier_is_amid_batch(struct smr_role applier);
 /* Over machine, sessions and log time. */
 uint64_t smr_applier_digest(struct smr_role applier);
 
+/* For a salvage whose log has a hole: goes on as if all slots before `slot` were applied. It opens the sessions that the
+ * batch needs, since the hole may have opened them, and assumes all features if none is in use. */
+void smr_applier_skip_to(struct smr_role applier, wire_slot slot, struct span batch);
+
 #endif

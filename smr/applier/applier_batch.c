@@ -136,6 +136,24 @@ static uint64_t time_added_by(struct applier *self, const struct wire_batch *bat
     return elapsed_ms < WIRE_LOG_TIME_STEP_MS_MAX ? elapsed_ms : WIRE_LOG_TIME_STEP_MS_MAX;
 }
 
+void smr_applier_skip_to(struct smr_role applier, wire_slot slot, struct span batch)
+{
+    struct applier *self = applier.self;
+    struct wire_batch rest = wire_batch_open(batch);
+    struct wire_command command;
+    struct smr_answer kept;
+    assert(slot > self->applied && self->open.bytes == NULL);
+    self->applied = slot - 1;
+    if (self->features == 0)
+        self->features = self->machine.ops->features & ~(uint64_t)WIRE_FEATURES_OF_MESSAGES;
+    while (wire_batch_next(&rest, &command)) {
+        if (command.kind == WIRE_CALL_WRITE && command.session != 0 &&
+            smr_sessions_judge(self->sessions, command.session, command.number, 0,
+                               self->log_time_ms, &kept) == SMR_CALL_GONE)
+            smr_sessions_open(self->sessions, command.session, self->log_time_ms, &self->counters);
+    }
+}
+
 void applier_open_batch(struct applier *self, struct buf *bytes)
 {
     struct open_batch *open = &self->open;

@@ -19,6 +19,9 @@
  * which is decided where batches are applied, and so in the same slot on every replica. Then RESUME
  * does not find it in force, and the point counts for nothing.
  *
+ * A backup that follows the log pauses every few seconds, so its PAUSE names a much shorter limit
+ * (wire/log/call.h). The leader that took it then orders the RESUME itself, to the same effect.
+ *
  * The pause is part of the replicated state, and so of a checkpoint's image. The answers that are
  * kept back are not: each replica has those of its own calls. */
 #ifndef MADKV_SMR_PAUSE_H

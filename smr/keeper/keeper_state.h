@@ -115,6 +115,15 @@ struct readiness {
     wire_slot goal;        /* ... this slot */
 };
 
+/* A backup that follows the log (follow.c). */
+struct followed {
+    wire_slot hold;      /* it needs the log from this slot on; 0: no backup follows */
+    uint64_t backup;     /* which one has said so ... */
+    wire_time asked_at;  /* ... and when */
+    wire_time moment_at; /* the newest moment that a backup can restore ... */
+    uint64_t moment_of;  /* ... and which one can */
+};
+
 struct keeper {
     struct wire_sender self;      /* how it signs as an acceptor */
     struct wire_sender learner;   /* how it signs as a learner */
@@ -196,6 +205,7 @@ struct keeper {
     wire_time held_until;         /* ... until then, ... */
     uint64_t held_bytes;          /* ... as long as that takes no more than this beyond the tail ... */
     wire_replica held_for;        /* ... namely this one */
+    struct followed followed;     /* see there */
     unsigned asked_in_vain;       /* questions for slots since one helped */
     unsigned cut_at;              /* bit per peer that has cut the slot asked for ... */
     wire_slot cut_least;          /* ... and how far the one that cut least */
@@ -362,6 +372,8 @@ void programs_note_used(struct keeper *self, uint64_t features);
 void programs_note_sender(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* FEATURES_ASK of the own API. */
 void programs_ask_all(struct keeper *self, struct smr_out *out);
+/* The order FINALIZE. */
+void programs_receive_order(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* FEATURES_ASK, FEATURES and BIRTH_KNOWN of a peer. */
 void programs_receive_ask(const struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
@@ -547,6 +559,14 @@ void learner_jump(struct keeper *self, wire_time now, wire_slot slot, struct smr
 void learner_relay_ask(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void learner_receive_streaming(struct keeper *self, wire_time now, const struct wire_message *m);
 void learner_relay_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+
+/* --- follow.c --------------------------------------------------------------------------------- */
+
+/* LOG_ASK, from the own API. */
+void follow_receive_ask(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Returns the last slot that no backup needs. */
+wire_slot follow_lets_go(const struct keeper *self, wire_time now);
+void follow_figures(const struct keeper *self, wire_time now, struct wire_writer *out);
 
 /* --- room.c ----------------------------------------------------------------------------------------- */
 

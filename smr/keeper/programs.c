@@ -110,6 +110,14 @@ void programs_ask_all(struct keeper *self, struct smr_out *out)
     }
 }
 
+void programs_receive_order(struct keeper *self, const struct wire_message *m, struct smr_out *out)
+{
+    self->withheld = 0;
+    struct wire_message *n = smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN_DONE, WIRE_ROLE_API);
+    n->admin_done.tag = m->admin.tag;
+    n->admin_done.outcome = WIRE_ADMIN_DONE;
+}
+
 void programs_receive_ask(const struct keeper *self, const struct wire_message *m,
                           struct smr_out *out)
 {

@@ -249,6 +249,17 @@ bool keeper_has_overgrown(const struct keeper *self)
     return bytes > keep->tail_bytes && bytes - keep->tail_bytes > keep->log_bytes;
 }
 
+/* A backup that follows may have all of the tail's bytes, however many slots those are. */
+static wire_slot spare_followed(struct keeper *self, wire_time now, wire_slot free)
+{
+    wire_slot unneeded = follow_lets_go(self, now);
+    if (unneeded >= free || must_give_up_tail(self, now))
+        return free;
+    uint64_t bytes = self->log.ops->bytes(self->log.self);
+    bool fits = bytes <= self->checkpointing.tail_bytes && bytes <= self->log.ops->room(self->log.self);
+    return fits ? unneeded : free;
+}
+
 /* Never ahead of the own checkpoint. What every replica has in one nobody will ask for; of the rest a tail
  * is kept. While more is stored at once than is cut as a rule, as by whoever catches up, twice that is cut, or the log
  * would grow all the while. */
@@ -258,6 +269,7 @@ void keeper_cut(struct keeper *self, wire_time now, struct smr_out *out)
     wire_slot behind = behind_the_tail(self, now, out);
     if (behind > free)
         free = behind;
+    free = spare_followed(self, now, free);
     if (free > self->hard.chosen)
         free = self->hard.chosen;
     if (self->protocol->compares_logs && free == self->highest && free > 0)

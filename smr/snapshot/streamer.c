@@ -192,7 +192,8 @@ static bool fill_pairs(struct streamer *self, wire_time now, struct span after)
 static bool fill_image(struct streamer *self, const struct wire_message *ask)
 {
     uint64_t place = ask->snapshot_ask.place;
-    struct span image = buf_span(is_own_backup(self, ask) ? self->backup_image : self->image);
+    bool is_reduced = is_own_backup(self, ask) && buf_span(ask->payload).size == 0;
+    struct span image = buf_span(is_reduced ? self->backup_image : self->image);
     size_t from = place < image.size ? (size_t)place : image.size;
     size_t left = image.size - from;
     size_t size = left < self->piece_bytes ? left : self->piece_bytes;

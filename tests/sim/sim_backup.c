@@ -2,6 +2,8 @@
  * (smr/applier/pause.h). A point that counts must be consistent: no call that is in it may have begun after
  * one that is not in it was answered.
  *
+ * Every second one is a follower's: its pause has a limit, and it reads and holds the logs.
+ *
  * Where a write is in the log is told by its value, which no other call writes. A CHECK over
  * several partitions must be in the point wholly or not at all, once the parts that are kept there
  * are settled (tools/admin/backup/settle.h). */
@@ -10,6 +12,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "wire/log/batch.h"
+#include "wire/log/entry.h"
 #include "wire/kv/deal.h"
 
 /* The steps of a deal in one partition. */
@@ -32,6 +35,49 @@ struct sim_placed_deal {
 
 enum { ID_BYTE = 200 }; /* first byte of the operator's connection: no client's and no courier's */
 
+static bool follows(const struct sim *sim)
+{
+    return sim->backup.id % 2 == 0;
+}
+
+static void post(struct sim *sim, const struct sim_node *node, const struct wire_message *m)
+{
+    struct sim_letter letter = sim_letter_write(sim, m, WIRE_ROLE_API);
+    letter.client = (struct wire_client){.size = 3, .bytes = {ID_BYTE}};
+    /* Between the points of two groups there is time for calls. */
+    uint64_t late = sim_chance(sim, 500) ? 2 * WIRE_MS : 400 * WIRE_MS;
+    sim_schedule(sim, sim->now + 1 + (wire_time)sim_below(sim, late),
+                 (struct sim_event){
+                     .kind = SIM_ARRIVE, .node = node->index, .client = -1, .letter = letter});
+}
+
+static void ask_for_logs(struct sim *sim, int group_index, wire_slot from)
+{
+    const struct sim_cluster_group *group = &sim->groups[group_index];
+    const struct wire_message m = {.type = WIRE_MESSAGE_LOG_ASK,
+                                   .sender = {.cluster = SIM_CLUSTER,
+                                              .group = group->group,
+                                              .incarnation = group->founding.incarnation},
+                                   .log_ask = {.from = from, .hold = from}};
+    for (int i = 0; i < sim->node_count; i++) {
+        if (sim->nodes[i].group_index == group_index)
+            post(sim, &sim->nodes[i], &m);
+    }
+}
+
+static void check_log(struct sim *sim, const struct sim_node *from, const struct wire_message *m)
+{
+    struct wire_reader in = wire_reader_of(buf_span(m->payload));
+    struct wire_entry entry;
+    for (wire_slot slot = m->log.from; wire_entry_next(&in, &entry); slot++) {
+        if (entry.slot != slot)
+            sim_fail(sim, "node %d leaves slot %" PRIu64 " out of a backup's log", from->index,
+                     slot);
+        if (sim->groups[from->group_index].agreement.chosen[slot] != 0)
+            sim_check_chosen(sim, &sim->nodes[from->index], slot, wire_batch_checksum(entry.batch));
+    }
+}
+
 static void ask(struct sim *sim, struct sim_node *node)
 {
     const struct sim_backup *self = &sim->backup;
@@ -43,15 +89,11 @@ static void ask(struct sim *sim, struct sim_node *node)
     m.request.number = self->resumes
                            ? self->points[self->point_count][node->group_index]
                            : sim_below(sim, (uint64_t)sim->groups[node->group_index].plan.seats);
+    if (follows(sim) && !self->resumes)
+        m.request.number = (1 + sim_below(sim, WIRE_PAUSE_MS)) << WIRE_PAUSE_LIMIT_SHIFT;
     m.payload = buf_copy(span_of(NULL, 0));
-    struct sim_letter letter = sim_letter_write(sim, &m, WIRE_ROLE_API);
-    letter.client = (struct wire_client){.size = 3, .bytes = {ID_BYTE}};
+    post(sim, node, &m);
     buf_unref(&m.payload);
-    /* Between the points of two groups there is time for calls. */
-    uint64_t late = sim_chance(sim, 500) ? 2 * WIRE_MS : 400 * WIRE_MS;
-    sim_schedule(sim, sim->now + 1 + (wire_time)sim_below(sim, late),
-                 (struct sim_event){
-                     .kind = SIM_ARRIVE, .node = node->index, .client = -1, .letter = letter});
 }
 
 static bool is_awaited(const struct sim *sim, int index)
@@ -122,6 +164,10 @@ bool sim_backup_answer(struct sim *sim, const struct sim_node *from, const struc
     struct sim_backup *self = &sim->backup;
     if (m->client.bytes[0] != ID_BYTE)
         return false;
+    if (m->type == WIRE_MESSAGE_LOG) {
+        check_log(sim, from, m);
+        return true;
+    }
     if (self->until <= sim->now || m->reply.status != WIRE_STATUS_OK ||
         self->answered[from->group_index] || m->reply.tag != (self->id << 1 | self->resumes))
         return true;
@@ -132,6 +178,8 @@ bool sim_backup_answer(struct sim *sim, const struct sim_node *from, const struc
     }
     self->answered[from->group_index] = true;
     self->points[self->point_count][from->group_index] = m->reply.session;
+    if (follows(sim) && !self->resumes)
+        ask_for_logs(sim, from->group_index, m->reply.session);
     if (!all_answered(sim))
         return true;
     if (self->resumes) {

@@ -99,7 +99,7 @@
 #define WIRE_CACHE_BYTES (8 * 1024 * 1024) /* log entries an acceptor keeps in memory */
 /* What the log keeps behind the own checkpoint, for peers that are behind by less: at most so many slots,
  * and none while all of the log takes more than that many bytes. A replica that is further behind fetches a
- * snapshot. Slots that every replica has in a checkpoint are cut at once. */
+ * snapshot. Slots that every replica has in a checkpoint are cut at once, unless a backup follows the log. */
 #define WIRE_TAIL_SLOTS 16384
 #define WIRE_TAIL_BYTES (96 * 1024 * 1024)
 #define WIRE_CUT_SLOTS 64      /* slots cut in one commit, or twice those it appends if that is more */

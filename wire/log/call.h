@@ -17,7 +17,7 @@ enum wire_call_kind {
     WIRE_CALL_USE, /* in batches only: from here on the group uses the features that `number` names */
     /* Of backups (smr/applier/pause.h), with the feature BACKUP and without a body. `session` is the id of the pause. In the
      * answer `session` is the slot where it began; 0: there is no such pause. */
-    WIRE_CALL_PAUSE,  /* begin it; `number`: the replica that is to keep the state of that slot */
+    WIRE_CALL_PAUSE, /* begin it; `number`: the replica that is to keep the state of that slot, or see below */
     WIRE_CALL_RESUME, /* end it; `number`: the slot where it began */
     /* In batches only, with the feature PREFER: the replica `number` - 1 is to lead whenever it can; 0: any may. */
     WIRE_CALL_PREFER,
@@ -37,6 +37,10 @@ enum wire_call_kind {
     /* Only in a FORWARD: the payload is the address of the connection whose id has the hash `session`. */
     WIRE_CALL_ADDRESS
 };
+
+/* A PAUSE that only marks a moment names no replica. Its `number` is a time in milliseconds, shifted by so many bits. After
+ * that time the leader orders the RESUME itself. */
+#define WIRE_PAUSE_LIMIT_SHIFT 8
 
 /* Marks that a client may add to a kind, if the group runs QuePaxa (client/core/core_hedge.c). */
 enum {

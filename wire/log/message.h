@@ -347,7 +347,7 @@ struct wire_client {
     F(flag, keeps_state)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
- * the piece will say it. peer: who is asked. */
+ * the piece will say it. peer: who is asked. A backup gets the image that replicas get only if it sends a payload for it. */
 #define WIRE_SNAPSHOT_ASK_FIELDS(F)                                                                \
     F(replica, peer) F(slot, from) F(slot, snapshot) F(flag, image) F(u64, place)
 /* The piece. Payload: pairs, or bytes of the image. last: the last one of its kind. pairs: in the whole
@@ -520,6 +520,18 @@ struct wire_client {
 /* "I lead in this ballot, and my heartbeats wait behind large batches." An acceptor that follows it sends the same back. */
 #define WIRE_ALIVE_FIELDS(F) F(replica, peer) F(ballot, ballot)
 
+/* --- backups: a tool -> API -> own acceptor, and back (smr/keeper/follow.c) ---------------------------- */
+/* Send the chosen slots from `from` on; 0: only say how far they go. checksum: of the batch before `from`, as the tool has
+ * it; 0: it has none. hold: keep the log from this slot on; 0: the tool has stopped for good. backup: names the tool's
+ * directory. lag_ms: the age of its newest moment. caller: set by the API. */
+#define WIRE_LOG_ASK_FIELDS(F)                                                                     \
+    F(slot, from) F(u64, checksum) F(slot, hold) F(u64, backup) F(u64, lag_ms) F(client, caller)
+/* Payload: entries from `from` on. lacks: this log will never have that slot, or has another batch before it. */
+#define WIRE_LOG_FIELDS(F) F(slot, from) F(slot, chosen) F(flag, lacks) F(client, caller)
+/* The sender is about to write keys of that cluster's backup, which the API logs. It answers with ADMIN_DONE. time_s: of
+ * the backup, since 1970. Payload: the keys' prefix. */
+#define WIRE_RESTORING_FIELDS(F) F(u64, cluster) F(u64, time_s) F(flag, replaces)
+
 /*  (NAME, name, has payload) */
 #define WIRE_MESSAGES(M)                                                                           \
     M(ASK, ask, false)                                                                             \
@@ -624,7 +636,10 @@ struct wire_client {
     M(ALIVE, alive, false)                                                                         \
     M(MEASURE, measure, false)                                                                     \
     M(FLUSH, flush, false)                                                                         \
-    M(FLUSHED, flushed, false)
+    M(FLUSHED, flushed, false)                                                                     \
+    M(LOG_ASK, log_ask, false)                                                                     \
+    M(LOG, log, true)                                                                              \
+    M(RESTORING, restoring, true)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -716,6 +731,7 @@ enum wire_admin_action {
     WIRE_ADMIN_VERIFY,      /* of any replica, by any reader: compare all saved pairs with their digest; STATUS tells when */
     WIRE_ADMIN_KEEP,        /* of any replica: the data of that replica are the right ones (smr/keeper/keep.c) */
     WIRE_ADMIN_BOOTSTRAP,   /* of a manager that awaits it: begin a new cluster (smr/keeper/birth.c) */
+    WIRE_ADMIN_FINALIZE,    /* of any replica: withhold no feature any more (smr/api/quest.h) */
     WIRE_ADMIN_ACTIONS
 };
 

@@ -3,6 +3,7 @@
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/cluster/chain.h"
+#include "wire/log/batch.h"
 #include "wire/log/feature.h"
 #include "wire/cluster/map.h"
 #include "wire/auth/access.h"
@@ -226,5 +227,53 @@ TEST(test_short_pauses_of_backups_are_never_refused)
         ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_PAUSE, slot));
         stand->now += 10 * WIRE_MS;
         ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_RESUME, slot));
+    }
+}
+
+TEST_LOOP(test_the_log_needs_the_right_admin_and_a_restore_the_right_write, WIRE_RIGHT_KEYLESS,
+          N + 1)
+{
+    enum wire_right right = (enum wire_right)_i;
+    feed_as(right, (struct wire_message){.type = WIRE_MESSAGE_LOG_ASK, .log_ask.caller.size = 9});
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LOG_ASK),
+                      right >= A || right == WIRE_RIGHT_KEYLESS);
+    if (right >= A)
+        ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_LOG_ASK)->log_ask.caller.size, 1);
+    feed_as(right,
+            (struct wire_message){.type = WIRE_MESSAGE_RESTORING, .payload = text_buf("a\n")});
+    if (right == R)
+        stand_nothing(stand);
+    else
+        stand_said(stand, "restores the prefix 'a\\x0a' from a backup");
+}
+
+/* Its sender dies each time. The ration never refuses it, since the pauses are short. */
+TEST(test_leader_ends_a_pause_at_its_limit)
+{
+    use_backups();
+    for (wire_slot slot = 1; slot <= 20; slot++) {
+        feed_as(WIRE_RIGHT_KEYLESS,
+                (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
+                                      .request = {.kind = WIRE_CALL_PAUSE,
+                                                  .session = 77,
+                                                  .number = 50 << WIRE_PAUSE_LIMIT_SHIFT},
+                                      .payload = no_bytes()});
+        const uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+        stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .session = slot},
+                               .payload = no_bytes()));
+        stand_forget(stand);
+        stand_pass(stand, 49 * WIRE_MS);
+        ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
+        stand_pass(stand, WIRE_MS);
+        struct wire_writer resume = {0};
+        wire_command_encode(
+            &(struct wire_command){.kind = WIRE_CALL_RESUME, .session = 77, .number = slot},
+            &resume);
+        ck_assert(span_equal(buf_span(stand_find(stand, WIRE_MESSAGE_SUBMIT)->payload),
+                             wire_writer_span(&resume)));
+        wire_writer_free(&resume);
+        stand_forget(stand);
+        stand_pass(stand, WIRE_SECOND);
+        ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
     }
 }

@@ -4,6 +4,8 @@
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/batch.h"
+#include "wire/log/entry.h"
 
 /* An acceptor whose log holds that many slots, all chosen. */
 static void begin(wire_slot slots)
@@ -181,4 +183,54 @@ TEST(test_acceptor_takes_a_state_that_is_newer_than_its_log)
     stand_settle(stand);
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_CHOSEN);
     ck_assert_uint_eq(m->chosen.slot, 62); /* 61 went with the Accept of 62 */
+}
+
+static const struct wire_message *ask_as_backup(struct wire_log_ask_body ask)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM(API, 0, LOG_ASK, .log_ask = ask));
+    return stand_sent(stand, WIRE_MESSAGE_LOG, WIRE_ROLE_API, 0);
+}
+
+TEST(test_acceptor_keeps_its_log_for_the_slower_backup_until_that_has_gone)
+{
+    begin(50);
+    hear_applied(50, 50);
+    hear_leader(50, 50);
+    ask_as_backup((struct wire_log_ask_body){.hold = 20, .backup = 1, .lag_ms = 9000});
+    ask_as_backup((struct wire_log_ask_body){.hold = 40, .backup = 2, .lag_ms = 3000});
+    accept_one(51);
+    assert_log_begins_with(20);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.followed_lag_ms"), 3000);
+    ask_as_backup((struct wire_log_ask_body){.hold = 30, .backup = 1});
+    accept_one(52);
+    assert_log_begins_with(30);
+    stand->now += 60 * WIRE_SECOND;
+    ask_as_backup((struct wire_log_ask_body){.hold = 40, .backup = 2});
+    accept_one(53);
+    assert_log_begins_with(40);
+    stand->now += WIRE_SECOND * 24 * 3600;
+    accept_one(54);
+    assert_log_begins_with(51);
+}
+
+TEST(test_backup_gets_only_chosen_slots_that_continue_its_own)
+{
+    struct buf *batch = batch_of("x");
+    const uint64_t checksum = wire_batch_checksum(buf_span(batch));
+    buf_unref(&batch);
+    begin(50);
+    hear_applied(50, 10);
+    hear_leader(50, 10);
+    accept_one(51);
+    const struct wire_message *m =
+        ask_as_backup((struct wire_log_ask_body){.from = 50, .checksum = checksum, .hold = 1});
+    struct wire_reader in = wire_reader_of(buf_span(m->payload));
+    struct wire_entry entry;
+    ck_assert(!m->log.lacks && wire_entry_next(&in, &entry) && entry.slot == 50);
+    ck_assert(!wire_entry_next(&in, &entry));
+    m = ask_as_backup((struct wire_log_ask_body){.from = 50, .checksum = checksum + 1, .hold = 1});
+    ck_assert(m->log.lacks && m->payload->size == 0);
+    ck_assert(ask_as_backup((struct wire_log_ask_body){.from = 10, .hold = 1})->log.lacks);
+    ck_assert(!ask_as_backup((struct wire_log_ask_body){.from = 52, .checksum = 1})->log.lacks);
 }
