@@ -202,6 +202,8 @@ void node_open(struct node *self, const struct wire_identity *known, const char 
 
 /* Empties the open directory, whose base is not open. It has no birth and no cluster afterwards. */
 void node_wipe(struct node *self);
+/* Has the effect of --compatible_with. Call it before node_serve. */
+void node_take_release(struct node *self, const char *given);
 
 /* Ends the process if it cannot listen on its addresses. */
 void node_check_ports(const struct node *self);

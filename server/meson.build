@@ -18,5 +18,5 @@ server_lib = static_library('server', files(
 server_dep = declare_dependency(link_with: server_lib, include_directories: root_inc,
                                 dependencies: [smr_dep, bsd_dep])
 
-madkv_server_exe = executable('madkv-server', 'main.c', 'catch_up.c', 'join.c', 'coordinator/outlet.c', 'reach.c', 'stored.c', include_directories: root_inc,
+madkv_server_exe = executable('madkv-server', 'main.c', 'catch_up.c', 'join.c', 'coordinator/outlet.c', 'reach.c', 'stored.c', 'way_back.c', include_directories: root_inc,
   dependencies: [actors_dep, client_dep, server_dep], install: true)

@@ -9,6 +9,7 @@
 
 #include "client/net/link.h"
 #include "wire/base/figures.h"
+#include "wire/log/feature.h"
 #include "wire/net/dial.h"
 
 /* --- status ----------------------------------------------------------------------------------- */
@@ -39,6 +40,20 @@ struct span status_text(const struct client_status *status, const char *name)
 uint64_t status_applied(const struct client_status *status)
 {
     return status_number(status, "applier.applied_slot", 0);
+}
+
+const char *status_oldest_release(const struct client_status *answers, size_t count)
+{
+#define X(name, features) name,
+    static const char *const releases[] = {WIRE_RELEASES(X)};
+#undef X
+    for (size_t i = 0; i < sizeof releases / sizeof releases[0]; i++) {
+        for (size_t k = 0; k < count; k++) {
+            if (span_equal(status_text(&answers[k], "replica.compatible_with"), span_text(releases[i])))
+                return releases[i];
+        }
+    }
+    return NULL;
 }
 
 bool status_leads(const struct client_status *status)

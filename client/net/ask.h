@@ -32,6 +32,8 @@ struct span status_text(const struct client_status *status, const char *name);
 /* Returns the last slot that the node has applied, or 0. */
 uint64_t status_applied(const struct client_status *status);
 bool status_leads(const struct client_status *status);
+/* Returns the oldest release to which one of these nodes keeps the way back open, or NULL. */
+const char *status_oldest_release(const struct client_status *answers, size_t count);
 
 /* An operator's order to one replica (ADMIN). */
 struct client_order {
