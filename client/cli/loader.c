@@ -5,7 +5,10 @@
 
 #include "client/cli/dump_text.h"
 
-enum { PATIENCE_MS = 200 }; /* between two looks for a signal */
+enum {
+    PATIENCE_MS = 200, /* between two looks for a signal */
+    SLACK_MS = 60000,  /* by which the clocks of two hosts may differ */
+};
 
 static volatile sig_atomic_t interrupted;
 
@@ -49,10 +52,10 @@ static void keep(struct loader *self, struct loader_call *call, enum madkv_outco
 
 /* seen: what the key must still be; NULL: anything. */
 static void start_write(struct loader *self, const struct loader_pair *pair,
-                        const struct madkv_item *seen)
+                        const struct madkv_item *seen, enum loader_fate fate)
 {
     const bool replaces = seen != NULL && seen->found;
-    struct loader_call call = {.pair = *pair, .fate = replaces ? LOADER_DIFFERENT : LOADER_STORED};
+    struct loader_call call = {.pair = *pair, .fate = fate};
     const struct madkv_guard same = {.kind = replaces ? MADKV_HAS_VERSION : MADKV_ABSENT,
                                      .key = pair->key.data,
                                      .key_size = pair->key.size,
@@ -87,20 +90,38 @@ static void start_read(struct loader *self, const struct loader_pair *pair)
              : madkv_start_check(self->kv, NULL, 0, &get, 1, &call.call));
 }
 
+static bool is_written(const struct loader *self, enum loader_fate fate)
+{
+    return fate == LOADER_STORED ||
+           (self->mode == LOADER_REPLACE && (fate == LOADER_DIFFERENT || fate == LOADER_OTHER_TTL));
+}
+
 static void count(struct loader *self, const struct loader_pair *pair, enum loader_fate fate)
 {
     self->fates[fate]++;
     self->pairs++;
     self->expiring += fate == LOADER_STORED && pair->life_ms != MADKV_EVER;
+    self->revived +=
+        is_written(self, fate) && pair->life_ms != MADKV_EVER && pair->life_ms <= self->age_ms;
 }
 
-static enum loader_fate compare(const struct loader_pair *pair, const struct madkv_item *item)
+/* A TTL that ends later than the pair's was renewed, or restored before. */
+static bool has_other_ttl(const struct loader *self, const struct loader_pair *pair,
+                          const struct madkv_item *item)
+{
+    if (pair->life_ms == MADKV_EVER || item->life_ms == MADKV_EVER)
+        return pair->life_ms != item->life_ms;
+    return item->life_ms + self->age_ms + SLACK_MS < pair->life_ms;
+}
+
+static enum loader_fate compare(const struct loader *self, const struct loader_pair *pair,
+                                const struct madkv_item *item)
 {
     if (!item->found)
         return LOADER_STORED;
     if (span_equal(pair->value, span_of(item->value.data, item->value.size)))
-        return LOADER_EQUAL;
-    return item->life_ms == MADKV_EVER ? LOADER_DIFFERENT : LOADER_HELD;
+        return has_other_ttl(self, pair, item) ? LOADER_OTHER_TTL : LOADER_EQUAL;
+    return item->life_ms == MADKV_EVER || self->replaces_held ? LOADER_DIFFERENT : LOADER_HELD;
 }
 
 static void take_item(struct loader *self, const struct loader_pair *pair)
@@ -110,10 +131,9 @@ static void take_item(struct loader *self, const struct loader_pair *pair)
         loader_fail(self, pair->number, "the answer to a read lacks its key");
         return;
     }
-    const enum loader_fate fate = compare(pair, &item);
-    if (!self->is_dry &&
-        (fate == LOADER_STORED || (fate == LOADER_DIFFERENT && self->mode == LOADER_REPLACE)))
-        start_write(self, pair, &item);
+    const enum loader_fate fate = compare(self, pair, &item);
+    if (!self->is_dry && is_written(self, fate))
+        start_write(self, pair, &item, fate);
     else
         count(self, pair, fate);
 }
@@ -160,7 +180,7 @@ void loader_push(struct loader *self)
 void loader_add(struct loader *self, const struct loader_pair *pair)
 {
     if (self->mode == LOADER_PUT_ALL)
-        start_write(self, pair, NULL);
+        start_write(self, pair, NULL, LOADER_STORED);
     else
         start_read(self, pair);
     if (self->call_count == MADKV_CALLS_MAX) {

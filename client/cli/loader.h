@@ -11,7 +11,7 @@
 enum loader_mode {
     LOADER_PUT_ALL,
     LOADER_CREATE,  /* only keys that are absent */
-    LOADER_REPLACE, /* also keys that have another value, and no TTL */
+    LOADER_REPLACE, /* also keys that have another TTL, or another value and no TTL */
 };
 
 /* What has become of a pair. */
@@ -19,6 +19,7 @@ enum loader_fate {
     LOADER_STORED,    /* by PUT_ALL, or because it was absent */
     LOADER_DIFFERENT, /* its key had another value, which REPLACE has replaced */
     LOADER_EQUAL,
+    LOADER_OTHER_TTL, /* its key had the same value but another TTL; likewise */
     LOADER_HELD,      /* its key has another value and a TTL, so it may be a lock or a lease */
     LOADER_OVERTAKEN, /* a client has changed its key between the read and the write */
     LOADER_FATES
@@ -38,17 +39,20 @@ struct loader_call {
     enum loader_fate fate; /* if its write succeeds */
 };
 
-/* The owner sets the first three fields, zeroes the rest, and only reads them. */
+/* The owner sets the first five fields, zeroes the rest, and only reads them. */
 struct loader {
     struct madkv *kv;
     enum loader_mode mode;
-    bool is_dry; /* it counts, and writes nothing; not with PUT_ALL */
+    bool is_dry;        /* it counts, and writes nothing; not with PUT_ALL */
+    bool replaces_held; /* no key counts as HELD */
+    uint64_t age_ms;    /* the pairs had their TTLs so long ago */
 
     struct loader_call calls[MADKV_CALLS_MAX];
     size_t call_count;
     uint64_t fates[LOADER_FATES];     /* pairs by their fate */
     uint64_t pairs;                   /* the sum of those */
     uint64_t expiring;                /* stored pairs with a TTL */
+    uint64_t revived;                 /* written pairs whose TTL is shorter than their age */
     wire_time said;                   /* when progress was last shown */
     uint64_t bad_number;              /* the first that failed; 0: none is known */
     char problem[SHOW_PROBLEM_BYTES]; /* why */

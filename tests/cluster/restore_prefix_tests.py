@@ -1,5 +1,6 @@
 """A prefix comes back into a serving cluster. backup_tests.restored also dumps each backup without a cluster."""
 
+import os
 import signal
 import subprocess
 
@@ -88,3 +89,47 @@ def test_restore_outlasts_a_crash_and_an_interruption_and_undoes_no_write(place)
             tool.wait()
         require(restore(cluster, saved)["different"] == len(names) // 2, "the team's writes are gone")
         require([value for _, value in team.pairs(prefix="a/")] == [b"new", b"old"] * (len(names) // 2), "other values")
+
+
+def test_restore_names_each_guess_and_flags_override_it(place):
+    saved, token = place.path("saved"), "USER#" + "0f" * 16
+    with place.cluster(1, 1, 1) as cluster, python_module().Client(cluster.manager_addrs) as team:
+        for key, value, ttl in (("a/session", token, 86400), ("a/short", token, 600), ("a/code", "7", 3),
+                                ("a/ever", "v", None), ("a/day", "v", 86400), ("a/cut", "v", 86400), ("a/busy", "v", 99)):
+            team.put(key, value, ttl)
+        admin(cluster.manager_addrs, "backup", saved)
+        wait_until("expired", lambda: team.get("a/code") is None)
+        team.delete_prefix("a/s")
+        for key, value, ttl in (("a/ever", "v", 500), ("a/day", "v", None), ("a/cut", "v", 500), ("a/busy", "w", 500)):
+            team.put(key, value, ttl)
+        held = {"different_ttl": 3, "different_with_ttl": 1}
+        for flags, expected in (
+                ([], {"created": 2, "of_locks": 1, "like_locks": 1, "revived": 1}),
+                (["--locks", "all", "--without_expired"], {"of_locks": 2, "expired": 1}),
+                (["--locks", "none"], {"created": 3, "like_locks": 2, "revived": 1})):
+            said = restore(cluster, saved, "--dry_run", *flags)
+            require(said == {**expected, **held}, f"{flags}: {said}")
+        done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", saved, "--prefix", "a/"])
+        require(all(word in done.stderr for word in ("'a/session' looks like", "'a/short' looks like")), done.stderr)
+        said = restore(cluster, saved, "--replace_with_ttl", "--without_expired")
+        require((said["replaced"], said["replaced_ttl"]) == (1, 3) and team.get("a/busy") == b"v", said)
+        require(restore(cluster, saved, "--without_expired")["equal"] == 5, "the TTLs still differ")
+
+
+def test_terminal_is_asked_before_the_keys_of_another_cluster_are_written(place):
+    saved = place.path("saved")
+    with place.cluster(1, 1, 1) as staging, python_module().Client(staging.manager_addrs) as team:
+        team.put("a/1", "staging")
+        source = admin(staging.manager_addrs, "backup", saved)["cluster"]
+    with place.cluster(1, 1, 1) as cluster, python_module().Client(cluster.manager_addrs) as team:
+        command = cluster.command("madkv-admin", "restore", saved, "--prefix", "a/")
+        for typed, more, status in ((b"\n", [], EXIT_FAILED), (b"y\n", [], 0), (b"", ["--yes"], 0)):
+            keyboard, terminal = os.openpty()
+            os.write(keyboard, typed)
+            with running([*command, *more], stdin=terminal, stderr=terminal) as tool:
+                require(tool.wait() == status and bool(team.delete("a/1")) == (status == 0), f"after {typed}")
+            os.close(keyboard)
+            os.close(terminal)
+        done = run("madkv-admin", command[1:])
+        require(done.status == 0 and f"another cluster, {source}" in done.stderr and team.get("a/1"), done.stderr)
+        require(cluster.log("s0.0").count(f"restores the prefix 'a/' from a backup of cluster {source}") == 3, "no audit")

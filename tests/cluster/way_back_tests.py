@@ -1,20 +1,23 @@
 """With --compatible_with, a whole cluster runs this version and can still go back to a release."""
 
 import os
+from typing import Any
 
 import pytest
 
 import releases
 from access_tests import cluster_with_copy, order, require_refused
+from backup_tests import admin, dump
 from bytes_tests import once
 from chain_tests import wait_members
 from feature_tests import ALL_FEATURES, this_build, wait_features
-from harness import EXIT_IDENTITY, EXIT_USAGE, in_own_network, run
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_USAGE, in_own_network, run
 from keys_tests import make_keys
 from machines import Machines
 from nodes import flags_of, wipe
-from lab import cluster as local
-from lab.checks import Place, end, figure, require, wait_level
+from lab import cluster as local, partitioning
+from lab.checks import Place, end, figure, require, wait_level, wait_until
+from lab.guests import python_module
 from lab.load import judged_load
 
 CALLS = 50   # after each restart
@@ -104,6 +107,58 @@ def test_last_replica_without_the_setting_closes_the_way_back(place: Place) -> N
         wait_level(cluster, "s0")
         wait_notices(cluster, "way_back_at_risk", "way_back_at_risk", "way_back_closed")
         require(not any("older version" in cluster.log(name) for name in cluster.servers), "it counted as too old")
+
+
+def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None:
+    """It keeps the setting over a restart, also while the managers are down."""
+    setting = ["--compatible_with", "0.4.0", "--allow_admin"]
+    with place.cluster(1, 1, 1, manager_args=setting) as cluster:
+        servers = partitioning.order(cluster, 2, "--without_tags")
+        place_of_flag = servers["s1.0"].index("--compatible_with")
+        servers["s1.0"][place_of_flag:place_of_flag + 2] = ["--allow_admin"]
+        partitioning.start(cluster, servers)
+        partitioning.run(cluster, 2)
+        end(cluster, "m.0")
+        end(cluster, "s1.0")
+        cluster.restart("s1.0")
+        wait_until("inherited again", lambda: cluster.log("s1.0").count("inherits --compatible_with 0.4.0") == 2)
+        cluster.restart("m.0")
+        cluster.wait_healthy()
+        for name in cluster.servers:
+            wait_features(cluster, name, FEATURES[releases.FORMAT_10])
+        wait_notices(cluster, "way_back_open")
+        finalize = ["--manager_addrs", cluster.manager_addrs, "finalize"]
+        run("madkv-admin", finalize).refused(EXIT_FAILED, "s0.0", "--allow_admin", "nothing was changed")
+        end(cluster, "s0.0")
+        cluster.restart("s0.0", ["--allow_admin"])
+        cluster.wait_healthy()
+        run("madkv-admin", finalize).succeeded()
+        for name in cluster.servers:
+            wait_features(cluster, name, ALL_FEATURES)
+        replace(cluster, "s1.0", this_build())
+        wait_notices(cluster)
+
+
+@pytest.mark.parametrize("release", releases.since(releases.BEFORE_UPGRADE_PAGE))
+def test_release_restores_the_backups_of_a_cluster_that_cannot_go_back(place: Place, release: str) -> None:
+    """Keys keep their versions and TTLs. A follower's full backup will do, too."""
+    released, module = releases.programs(release), python_module()
+
+    def item_in(cluster: local.Cluster) -> Any:
+        with module.Client(cluster.manager_addrs) as client:
+            return client.check(module.Check().get("session/7")).items[0]
+    with place.cluster(1, 2, 1) as cluster, module.Client(cluster.manager_addrs) as team:
+        team.put_many({f"session/{number}": "v" for number in range(200)}, ttl=3600)
+        admin(cluster.manager_addrs, "backup", place.path("plain"))
+        admin(cluster.manager_addrs, "backup", "--replayable", place.path("full"))
+        pairs, item = dump(cluster.manager_addrs), item_in(cluster)
+    for name in ("plain", "full"):
+        with place.cluster(1, 1, 1, build=released) as old:
+            flags = ["--manager_addrs", old.manager_addrs]
+            run("madkv-admin", [*flags, "restore", place.path(name)], build=released).succeeded()
+            found = item_in(old)
+            require(dump(old.manager_addrs) == pairs and found.version == item.version and found.life, found)
+            run("madkv-admin", [*flags, "backup", "--follow", place.path("follows")]).refused(EXIT_FAILED, "upgrade")
 
 
 def test_nodes_that_can_go_back_to_0_2_0_follow_their_files_of_clients(place: Place) -> None:

@@ -10,7 +10,7 @@
 #include "wire/cli/say.h"
 
 enum {
-    FLAGS_MAX = 40,    /* of all commands together */
+    FLAGS_MAX = 48,    /* of all commands together */
     HELP_BYTES = 8192, /* of the text that follows the flags in --help */
     NAME_BYTES = 64,
 };
@@ -20,7 +20,7 @@ static const struct admin_command *const commands[] = {
     &admin_check,    &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
     &admin_dump,     &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
     &admin_topology, &admin_verify,  &admin_diff,       &admin_keep,       &admin_lease,
-    &admin_managers, &admin_rebuild, &admin_bootstrap,
+    &admin_managers, &admin_rebuild, &admin_bootstrap,  &admin_unfollow,   &admin_finalize,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 

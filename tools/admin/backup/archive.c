@@ -191,6 +191,10 @@ void archive_close(struct archive_place *place)
         rmdir(place->path);
     place->is_written = false;
     unlock(place);
+    for (uint32_t i = 0; place->replayed != NULL && i < WIRE_PARTITION_COUNT_MAX; i++)
+        archive_file_close(&place->replayed[i]);
+    free(place->replayed);
+    place->replayed = NULL;
 }
 
 static bool is_unfinished(const struct archive_place *place)
@@ -284,12 +288,21 @@ int archive_complete(struct archive_place *place, const struct archive *archive)
 
 /* --- the file of a partition ------------------------------------------------------------------ */
 
+/* Returns a new descriptor at the start of a flushed file, or -1. */
+static int read_again(FILE *file)
+{
+    return lseek(fileno(file), 0, SEEK_SET) == 0 ? fcntl(fileno(file), F_DUPFD_CLOEXEC, 0) : -1;
+}
+
 static int open_file(const struct archive_place *place, uint32_t partition, bool writes,
                      struct archive_file *file)
 {
     char name[NAME_BYTES];
     int flags = writes ? O_WRONLY | O_CREAT | O_TRUNC : O_RDONLY;
-    int descriptor = openat(place->directory, part_name(partition, name), flags | O_CLOEXEC, 0600);
+    part_name(partition, name);
+    int descriptor = place->replayed == NULL
+                         ? openat(place->directory, name, flags | O_CLOEXEC, 0600)
+                         : read_again(place->replayed[partition].file);
     *file = (struct archive_file){.place = place, .partition = partition};
     if (descriptor >= 0)
         file->file = fdopen(descriptor, writes ? "wb" : "rb");
@@ -388,7 +401,7 @@ int archive_file_write(struct archive_file *file, struct span pairs)
 
 int archive_file_end(struct archive_file *file)
 {
-    if (fflush(file->file) == 0 && fsync(fileno(file->file)) == 0)
+    if (fflush(file->file) == 0 && (file->place->is_scratch || fsync(fileno(file->file)) == 0))
         return WIRE_EXIT_OK;
     return fail_write(file);
 }
@@ -451,6 +464,13 @@ int archive_write_access(const struct archive_place *place, struct archive *arch
     return error == 0 ? WIRE_EXIT_OK : fail(place->path, "the list of clients cannot be written");
 }
 
+bool archive_has_access(const struct archive_place *place)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", place->path, ACCESS);
+    return access(path, F_OK) == 0;
+}
+
 int archive_read_access(const struct archive_place *place, const struct archive *archive,
                         struct wire_access *access)
 {
@@ -492,7 +512,7 @@ static int check_part(const struct archive_place *place, const struct archive *a
 
 bool archive_has_files(const struct archive_place *place, const struct archive *archive)
 {
-    for (uint32_t i = 0; i < archive->partition_count; i++) {
+    for (uint32_t i = 0; i < archive->partition_count && place->replayed == NULL; i++) {
         char name[NAME_BYTES];
         struct stat about;
         if (fstatat(place->directory, part_name(i, name), &about, 0) == 0 &&

@@ -3,6 +3,7 @@
  *     DIR/manifest               written last, by rename: without it the backup is incomplete
  *     DIR/partition-0000         one for each partition
  *     DIR/partition-access       the managers' access list, as a node stores it, if they keep one
+ *     DIR/partition-start        only with --replayable (tools/admin/replay/start.h)
  *     DIR/partition-unfinished   the mark: names the writing host, until the manifest exists
  *
  *     manifest    the line "madkv backup", checksum of the rest (8 bytes), then
@@ -13,6 +14,8 @@
  *                 as in a snapshot (smr/snapshot/snapshot.h), keys ascending
  *
  * That is format 3. A backup without an access list has format 2, which lacks the cluster key.
+ * Only a salvage that has met damage has format 4: damaged [partition...] follows the lost ones,
+ * and the key may be nil.
  * In format 1 the manifest ends after the partitions, and a part holds the era of
  * its versions (wire/kv/fill.h) in place of the highest version.
  *
@@ -58,6 +61,8 @@ struct archive {
     enum archive_tags tags;                              /* of that cluster */
     struct wire_partitions lost;                         /* partitions that --lost left out */
     uint32_t missing_slots;                              /* hash slots of those partitions */
+    struct wire_partitions damaged; /* partitions of which a salvage could not read everything */
+    uint64_t moment_ms;          /* of --until, since 1970; no manifest has it, so else it is 0 */
     uint64_t undecided;          /* parts of transactions whose coordinator's state was missing */
     bool has_access;             /* it holds an access list */
     struct wire_key cluster_key; /* then the public key of the cluster; zero: not known */
@@ -65,7 +70,12 @@ struct archive {
 
 static inline bool archive_is_partial(const struct archive *archive)
 {
-    return archive->missing_slots > 0;
+    return archive->missing_slots > 0 || wire_partitions_count(&archive->damaged) > 0;
+}
+
+static inline uint64_t archive_time_ms(const struct archive *archive)
+{
+    return archive->moment_ms != 0 ? archive->moment_ms : archive->time_s * 1000;
 }
 
 /* A directory in use. */
@@ -75,6 +85,8 @@ struct archive_place {
     bool is_made;     /* archive_create made it, so it is removed with its files */
     bool is_written;  /* it holds an incomplete backup, which archive_close removes */
     bool is_scratch;  /* only for unnamed temporary files; not opened or locked */
+    /* By partition, or NULL: unnamed files that stand in for those in the directory; owned. */
+    struct archive_file *replayed;
 };
 
 /* Makes the directory for a new backup, or clears an interrupted backup out of it. Changes nothing
@@ -126,6 +138,8 @@ void archive_file_close(struct archive_file *file);
 /* Adds the access list to the backup, unless its version is 0. */
 int archive_write_access(const struct archive_place *place, struct archive *archive,
                          const struct wire_access *access);
+/* Returns true if the directory has a file for an access list. */
+bool archive_has_access(const struct archive_place *place);
 /* Leaves *access empty if the backup has no access list. The caller frees it. */
 int archive_read_access(const struct archive_place *place, const struct archive *archive,
                         struct wire_access *access);

@@ -9,6 +9,8 @@
 #include "tools/admin/backup/consistent_cut.h"
 #include "tools/admin/backup/backup_dir.h"
 #include "tools/admin/backup/summary.h"
+#include "tools/admin/follow/follow.h"
+#include "tools/admin/follow/when.h"
 #include "tools/admin/keys_log.h"
 #include "tools/admin/notes.h"
 #include "tools/admin/survey.h"
@@ -17,6 +19,8 @@
 #include "wire/log/feature.h"
 
 static uint64_t rate_mb = CONSISTENT_CUT_RATE_MB;
+static bool follows, is_replayable;
+static const char *keep_for, *every;
 
 /* Returns true if a manager runs 0.3.0, or keeps the way back to it open. That release reads no
  * backup with a list of clients; such backups came with the feature DATES. */
@@ -58,6 +62,8 @@ static int back_up(const struct admin *admin, struct consistent_cut *cut, struct
         status = settle_end_file(cut->settle, &cut->files[i]);
         cut->archive.parts[i] = cut->files[i].part;
     }
+    if (status == WIRE_EXIT_OK && cut->is_replayable)
+        status = piece_seal(&cut->start);
     consistent_cut_clear(cut);
     return status == WIRE_EXIT_OK ? archive_complete(place, &cut->archive) : status;
 }
@@ -73,8 +79,26 @@ static void tidy_beside(const char *path)
     free(copy);
 }
 
+static int run_follower(const struct admin *admin, const char *path)
+{
+    struct follow_flags given = {.rate_mb = rate_mb};
+    if (!when_parse_span(keep_for == NULL ? "7d" : keep_for, &given.keep_ms))
+        wire_flags_fail(admin->program, "keep_for", keep_for, "a time such as 36h or 7d");
+    if (!when_parse_span(every == NULL ? "5s" : every, &given.every_ms) ||
+        given.every_ms < FOLLOW_EVERY_MS_MIN || given.every_ms > FOLLOW_EVERY_MS_MAX)
+        wire_flags_fail(admin->program, "every", every, "a time from 100ms to 1h, such as 5s");
+    return follow(admin, path, &given);
+}
+
 static int run(const struct admin *admin, int count, char **arguments)
 {
+    if (!follows && (keep_for != NULL || every != NULL))
+        wire_flags_fail(admin->program, every != NULL ? "every" : "keep_for",
+                        every != NULL ? every : keep_for, "it only beside --follow");
+    if (lost_given != NULL && (follows || is_replayable))
+        wire_flags_fail(admin->program, "lost", lost_given, "all partitions for a replay");
+    if (follows)
+        return run_follower(admin, arguments[0]);
     struct wire_shape shape = {0};
     wire_time begun = client_clock();
     const struct wire_partitions lost = lost_take(admin);
@@ -84,6 +108,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     struct consistent_cut *cut = wire_calloc(1, sizeof *cut);
     struct archive_place place;
     cut->lost = lost;
+    cut->is_replayable = is_replayable;
     tidy_beside(arguments[0]);
     int status = archive_create(arguments[0], &place);
     if (status == WIRE_EXIT_OK) {
@@ -107,6 +132,20 @@ static const struct wire_flag flags[] = {
      .min = 1,
      .max = 100000},
     LOST_FLAG,
+    {.name = "follow",
+     .help = "of backup: keep receiving all changes, so that --until can restore any moment",
+     .on = &follows},
+    {.name = "keep_for",
+     .argument = "TIME",
+     .help = "of backup --follow: how far back moments stay (default: 7d)",
+     .text = &keep_for},
+    {.name = "every",
+     .argument = "TIME",
+     .help = "of backup --follow: the time between two moments (default: 5s)",
+     .text = &every},
+    {.name = "replayable",
+     .help = "of backup: add what a replay needs; --follow makes its full backups so",
+     .on = &is_replayable},
 };
 
 const struct admin_command admin_backup = {
@@ -124,6 +163,10 @@ const struct admin_command admin_backup = {
             "If the command was interrupted, repeat it with the same directory: it starts over.\n"
             "A backup that fails removes its files, and the next one beside it removes those of\n"
             "a killed one.\n"
+            "\n"
+            "With --follow the command runs until it is stopped, and a later run goes on in the\n"
+            "same directory. It makes a full backup at first, daily, and after a gap in the logs.\n"
+            "`check` lists the times that can be restored.\n"
             "\n"
             "With --lost, backup, check and restore say PARTIAL and end with status 0. --json\n"
             "then has partial, missing_slots, lost, and undecided: the parts of transactions\n"

@@ -50,10 +50,20 @@ static struct wire_slots may_own(const struct wire_shape *shape, uint32_t partit
     return slots;
 }
 
+bool consistent_cut_needs(const struct wire_shape *shape, uint32_t partition)
+{
+    const struct wire_slots slots = may_own(shape, partition);
+    const uint8_t stage = shape->lifecycles[partition].stage;
+    return wire_slots_count(&slots) > 0 ||
+           (stage >= WIRE_STAGE_SERVING && stage <= WIRE_STAGE_RETIRING);
+}
+
 /* Returns true if the cut needs the partition's state. */
 static bool takes_part(const struct taking *self, uint32_t partition)
 {
     struct wire_slots slots = may_own(self->shape, partition);
+    if (self->cut->is_replayable)
+        return consistent_cut_needs(self->shape, partition);
     return wire_slots_count(&slots) > 0 && !wire_partitions_has(&self->cut->lost, partition);
 }
 
@@ -84,32 +94,50 @@ static void say_failure(uint32_t partition, enum client_reason reason)
                  partition);
 }
 
+struct client_done consistent_cut_call(struct client_cluster *cluster, struct client_ask ask,
+                                       struct consistent_cut_calls *calls)
+{
+    struct client_ask asks[WIRE_PARTITION_COUNT_MAX];
+    struct client_done dones[WIRE_PARTITION_COUNT_MAX], failed = {.outcome = CLIENT_OK};
+    size_t count = 0;
+    ask.of_partition = true;
+    for (ask.partition = 0; ask.partition < WIRE_PARTITION_COUNT_MAX; ask.partition++) {
+        ask.number = calls->numbers[ask.partition];
+        if (wire_partitions_has(&calls->partitions, ask.partition))
+            asks[count++] = ask;
+    }
+    client_cluster_ask(cluster, asks, count, dones);
+    for (size_t i = 0; i < count; i++) {
+        buf_unref(&dones[i].result);
+        calls->numbers[asks[i].partition] = dones[i].outcome == CLIENT_OK ? dones[i].session : 0;
+        calls->leaders[asks[i].partition] = dones[i].leader;
+        dones[i].partition = asks[i].partition;
+        failed = dones[i].outcome == CLIENT_OK ? failed : dones[i];
+    }
+    return failed;
+}
+
 /* Sends each partition that takes part the call with `id` and its entry of `numbers`, and replaces the
  * entry by the answer. On failure says why and returns false. */
 static bool ask_all(struct taking *self, enum wire_call_kind kind, uint64_t id, uint64_t *numbers)
 {
-    struct client_ask asks[WIRE_PARTITION_COUNT_MAX];
-    struct client_done dones[WIRE_PARTITION_COUNT_MAX];
+    const struct client_ask ask = {kind, .timeout = ANSWER_TIME, .session = id};
     struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + ADMIN_QUEST_TIME};
-    size_t count = 0, failed;
+    struct consistent_cut_calls calls = {0};
+    struct client_done done;
     for (uint32_t i = 0; i < self->count; i++) {
         if (takes_part(self, i))
-            asks[count++] =
-                (struct client_ask){kind,           .timeout = ANSWER_TIME, .of_partition = true,
-                                    .partition = i, .session = id,          .number = numbers[i]};
+            wire_partitions_add(&calls.partitions, i);
     }
     do {
-        client_cluster_ask(self->cluster, asks, count, dones);
-        failed = count;
-        for (size_t i = 0; i < count; i++) {
-            numbers[asks[i].partition] = dones[i].session;
-            failed = dones[i].outcome == CLIENT_OK ? failed : i;
-            buf_unref(&dones[i].result);
-        }
-    } while (failed < count && dones[failed].reason == CLIENT_REASON_REFUSED && retry_wait(&retry));
-    if (failed < count)
-        say_failure(asks[failed].partition, dones[failed].reason);
-    return failed == count;
+        memcpy(calls.numbers, numbers, sizeof calls.numbers);
+        done = consistent_cut_call(self->cluster, ask, &calls);
+    } while (done.outcome != CLIENT_OK && done.reason == CLIENT_REASON_REFUSED &&
+             retry_wait(&retry));
+    memcpy(numbers, calls.numbers, sizeof calls.numbers);
+    if (done.outcome != CLIENT_OK)
+        say_failure(done.partition, done.reason);
+    return done.outcome == CLIENT_OK;
 }
 
 /* --- who gives -------------------------------------------------------------------------------- */
@@ -124,10 +152,16 @@ enum merit {
     IS_CURRENT = 32
 };
 
-static bool is_able(const struct client_status *status)
+bool consistent_cut_can_follow(const struct client_status *status)
+{
+    return status_has(status, "acceptor.followed_slot");
+}
+
+static bool is_able(const struct taking *self, const struct client_status *status)
 {
     return status_has(status, "checkpoint.under_way") &&
-           status_number(status, "chain.whole", 1) != 0;
+           status_number(status, "chain.whole", 1) != 0 &&
+           (!self->cut->is_replayable || consistent_cut_can_follow(status));
 }
 
 /* Asks the replicas again that were able in the survey. One that has applied more than any had then is
@@ -140,7 +174,7 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
     const uint8_t rf = self->map->server_rf;
     int best = 0, possible = IS_CURRENT;
     for (wire_replica i = 0; i < rf; i++) {
-        if (is_able(survey_replica(survey, partition, i)))
+        if (is_able(self, survey_replica(survey, partition, i)))
             nodes[i] = client_node_of(self->shape, partition, i);
     }
     client_status_of(nodes, rf, STATUS_MS, answers);
@@ -152,11 +186,11 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
                           HAS_NOT_FAILED * ((self->failed[partition] >> i & 1) == 0) +
                           IS_NEAR * (status_applied(&answers[i]) >= most) +
                           IS_CURRENT * (status_applied(&answers[i]) > most);
-        if (is_able(before) && merit > best) {
+        if (is_able(self, before) && merit > best) {
             best = merit;
             self->givers[partition] = i;
         }
-        if (is_able(before) && (merit | IS_NEAR | IS_CURRENT) > possible)
+        if (is_able(self, before) && (merit | IS_NEAR | IS_CURRENT) > possible)
             possible = merit | IS_NEAR | IS_CURRENT;
         wire_writer_free(&answers[i].figures);
     }
@@ -164,10 +198,10 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
 }
 
 /* Says why if it returns false. */
-static bool has_giver(const struct survey *survey, uint32_t partition)
+static bool has_giver(const struct taking *self, const struct survey *survey, uint32_t partition)
 {
     for (wire_replica i = 0; i < survey->group_size; i++) {
-        if (is_able(survey_replica(survey, partition, i)))
+        if (is_able(self, survey_replica(survey, partition, i)))
             return true;
     }
     if (status_is_partial(survey_best(survey, partition)))
@@ -175,8 +209,8 @@ static bool has_giver(const struct survey *survey, uint32_t partition)
                  status_partial_text);
     else if (survey_best(survey, partition) != NULL)
         wire_say("partition %u: no replica that is up can give its state: do they keep it in "
-                 "memory only?",
-                 partition);
+                 "memory only%s?",
+                 partition, self->cut->is_replayable ? ", or run 0.5.0 or older" : "");
     else
         wire_say("partition %u: no replica answers; if it is lost for good, --lost s%u leaves it "
                  "out",
@@ -192,7 +226,7 @@ static bool choose_givers(struct taking *self)
     struct survey survey = survey_servers(self->shape, self->count);
     bool all = true;
     for (uint32_t i = 0; all && i < self->count; i++)
-        all = !takes_part(self, i) || has_giver(&survey, i);
+        all = !takes_part(self, i) || has_giver(self, &survey, i);
     all = all && ask_all(self, WIRE_CALL_RESUME, random_u64(), none);
     struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + CATCH_UP_TIME};
     for (uint32_t i = 0; all && i < self->count; i++) {
@@ -257,6 +291,8 @@ static int begin_stream(struct taking *self, uint32_t partition)
                                                .giver = (wire_replica)self->givers[partition],
                                                .file = &self->cut->files[partition],
                                                .settle = self->cut->settle};
+    if (self->cut->is_replayable)
+        self->streams[partition].start = &self->cut->start;
     int status = archive_file_create(self->place, partition, &self->cut->files[partition]);
     if (!takes_part(self, partition)) {
         self->streams[partition].state = STREAM_DONE; /* its file stays empty */
@@ -277,9 +313,12 @@ static int begin_streams(struct taking *self, uint32_t *begun)
         if (takes_part(self, i))
             settle_found(self->cut->settle, &founding);
     }
-    for (*begun = 0; status == WIRE_EXIT_OK && *begun < self->count; ++*begun)
+    if (self->cut->is_replayable)
+        status =
+            piece_create(&self->cut->start, self->place->path, START_NAME, self->cut->archive.id);
+    for (*begun = 0; status == WIRE_EXIT_OK && *begun < self->count;
+         *begun += status == WIRE_EXIT_OK)
         status = begin_stream(self, *begun);
-    *begun -= status != WIRE_EXIT_OK;
     return status;
 }
 
@@ -438,4 +477,5 @@ void consistent_cut_clear(struct consistent_cut *cut)
     for (uint32_t i = 0; i < cut->archive.partition_count; i++)
         archive_file_close(&cut->files[i]);
     settle_free(&cut->settle);
+    piece_close(&cut->start);
 }

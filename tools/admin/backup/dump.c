@@ -9,6 +9,8 @@
 #include "tools/admin/admin.h"
 #include "tools/admin/backup/lost.h"
 #include "tools/admin/backup/merge.h"
+#include "tools/admin/follow/until.h"
+#include "tools/admin/replay/scratch.h"
 #include "wire/base/error.h"
 
 static const char *prefix = "", *backup;
@@ -27,11 +29,8 @@ static bool add_pair(void *context, struct span key, struct span value, uint64_t
 static int dump(const struct admin *admin, const struct wire_partitions *lost,
                 struct dump_text *text)
 {
-    const char *directory = getenv("TMPDIR");
     const struct archive_place place = {
-        .path = directory == NULL || directory[0] == '\0' ? "/var/tmp" : directory,
-        .directory = -1,
-        .is_scratch = true};
+        .path = scratch_directory(), .directory = -1, .is_scratch = true};
     struct wire_shape shape = {0};
     if (!admin_learn_shape(admin, &shape))
         return WIRE_EXIT_FAILED;
@@ -48,19 +47,33 @@ static int dump(const struct admin *admin, const struct wire_partitions *lost,
     return status;
 }
 
+static int dump_backup(uint64_t until_ms, struct dump_text *text)
+{
+    struct archive *archive = wire_calloc(1, sizeof *archive);
+    struct archive_place place;
+    int status = until_open(backup, until_ms, &place, archive);
+    if (status == WIRE_EXIT_OK) {
+        text->missing_slots = archive->missing_slots;
+        status = merge_backup(&place, archive, (struct merge_visitor){add_pair, text});
+        archive_close(&place);
+    }
+    free(archive);
+    return status;
+}
+
 static int run(const struct admin *admin, int count, char **arguments)
 {
     if (admin->json)
         wire_flags_fail(admin->program, "json", "dump", "a command that prints JSON");
     if (backup != NULL && lost_given != NULL)
         wire_flags_fail(admin->program, "lost", "it and --backup", "only one of them");
+    if (backup == NULL && until_given != NULL)
+        wire_flags_fail(admin->program, "until", until_given, "it only beside --backup");
     const struct wire_partitions lost = lost_take(admin);
+    const uint64_t until_ms = until_take(admin);
     struct dump_text text =
         dump_text_open(count == 0 || strcmp(arguments[0], "-") == 0 ? NULL : arguments[0]);
-    const int status =
-        backup == NULL
-            ? dump(admin, &lost, &text)
-            : merge_backup(backup, (struct merge_visitor){add_pair, &text}, &text.missing_slots);
+    const int status = backup == NULL ? dump(admin, &lost, &text) : dump_backup(until_ms, &text);
     const int of_text = dump_text_close(
         &text, status == WIRE_EXIT_OK ? NULL : "the pairs of one moment could not be read");
     return backup != NULL && status != WIRE_EXIT_OK ? status : of_text;
@@ -79,6 +92,7 @@ static const struct wire_flag flags[] = {
      .help = "of dump: with each key's remaining TTL, in milliseconds",
      .on = &lives},
     LOST_FLAG,
+    UNTIL_FLAG,
 };
 
 const struct admin_command admin_dump = {
@@ -89,7 +103,7 @@ const struct admin_command admin_dump = {
     .more = "The text goes into a new file, or to stdout. Meanwhile all pairs take room in "
             "$TMPDIR, or\n"
             "in /var/tmp. `madkv-client dump --at_once` runs this command.\n"
-            "With --backup it needs neither a cluster nor that room.",
+            "With --backup it needs no cluster, and that room only to replay a log.\n\n" UNTIL_HELP,
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .offline_with_flag = &backup,

@@ -6,7 +6,7 @@
 
 #include "wire/cli/say.h"
 
-enum { NAME_BYTES = sizeof ", s255" };
+enum { NAMES_BYTES = WIRE_PARTITION_COUNT_MAX * sizeof ", s255" };
 
 const char *lost_given;
 
@@ -35,18 +35,28 @@ struct wire_partitions lost_take(const struct admin *admin)
     return lost;
 }
 
-void lost_tell(const struct archive *archive)
+static const char *name_all(const struct wire_partitions *partitions, char names[NAMES_BYTES])
 {
-    char names[WIRE_PARTITION_COUNT_MAX * NAME_BYTES] = "";
     size_t size = 0;
+    names[0] = '\0';
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
-        if (wire_partitions_has(&archive->lost, i))
-            size += (size_t)snprintf(names + size, sizeof names - size, "%ss%" PRIu32,
+        if (wire_partitions_has(partitions, i))
+            size += (size_t)snprintf(names + size, NAMES_BYTES - size, "%ss%" PRIu32,
                                      size == 0 ? "" : ", ", i);
     }
-    if (archive_is_partial(archive))
+    return names;
+}
+
+void lost_tell(const struct archive *archive)
+{
+    char names[NAMES_BYTES];
+    if (archive->missing_slots > 0)
         wire_say("PARTIAL: the keys of %" PRIu32 " of %d hash slots are missing; left out: %s",
-                 archive->missing_slots, WIRE_HASH_SLOT_COUNT, names);
+                 archive->missing_slots, WIRE_HASH_SLOT_COUNT, name_all(&archive->lost, names));
+    if (wire_partitions_count(&archive->damaged) > 0)
+        wire_say("PARTIAL: the directories of %s were damaged; keys may be missing or have other "
+                 "values, and transactions may be incomplete",
+                 name_all(&archive->damaged, names));
     if (archive->undecided > 0)
         wire_say("%" PRIu64 " parts of transactions waited for the decision of a missing partition "
                  "and are left out; other parts of them may have taken effect",

@@ -7,12 +7,12 @@
 static const char TITLE[] = "madkv backup\n";
 
 enum {
-    FORMAT = 3,
+    FORMAT = 4,
     PART_VALUES = 9,
     HEAD_BYTES = sizeof TITLE - 1 + 8, /* with the checksum */
 };
 
-static const uint32_t VALUES[FORMAT + 1] = {[1] = 5, [2] = 9, [3] = 10}; /* by format */
+static const uint32_t VALUES[FORMAT + 1] = {[1] = 5, [2] = 9, [3] = 10, [4] = 11}; /* by format */
 
 static void write_part(const struct archive_part *part, struct wire_writer *out)
 {
@@ -44,7 +44,8 @@ void archive_encode(const struct archive *archive, struct wire_writer *out)
 {
     struct wire_writer rest = {0};
     uint8_t checksum[8];
-    const unsigned format = archive->has_access ? 3 : 2;
+    const bool has_damage = wire_partitions_count(&archive->damaged) > 0;
+    const unsigned format = has_damage ? 4 : archive->has_access ? 3 : 2;
     wire_write_array(&rest, VALUES[format]);
     wire_write_uint(&rest, format);
     wire_write_uint(&rest, archive->cluster);
@@ -57,8 +58,12 @@ void archive_encode(const struct archive *archive, struct wire_writer *out)
     wire_write_uint(&rest, archive->missing_slots);
     wire_write_uint(&rest, archive->undecided);
     write_lost(&archive->lost, &rest);
+    if (has_damage)
+        write_lost(&archive->damaged, &rest);
     if (archive->has_access)
         wire_write_bin(&rest, span_of(archive->cluster_key.bytes, WIRE_KEYS_KEY_BYTES));
+    else if (has_damage)
+        wire_write_nil(&rest);
     wire_put_u64(checksum, wire_hash(wire_writer_span(&rest)));
     wire_write_raw(out, span_text(TITLE));
     wire_write_raw(out, span_of(checksum, sizeof checksum));
@@ -81,15 +86,19 @@ static void read_part(struct wire_reader *in, uint64_t format, struct archive_pa
     part->totals.hash_sum = wire_read_uint(in, UINT64_MAX);
 }
 
+static void read_lost(struct wire_reader *in, struct wire_partitions *lost)
+{
+    for (uint32_t left = wire_read_array(in); left > 0; left--)
+        wire_partitions_add(lost, (uint32_t)wire_read_uint(in, WIRE_PARTITION_COUNT_MAX - 1));
+}
+
 /* Reads the fields that format 2 added after the partitions. */
 static void read_rest(struct wire_reader *in, struct archive *archive)
 {
     archive->tags = (enum archive_tags)wire_read_uint(in, ARCHIVE_TAGS_ON);
     archive->missing_slots = (uint32_t)wire_read_uint(in, WIRE_HASH_SLOT_COUNT);
     archive->undecided = wire_read_uint(in, UINT64_MAX);
-    for (uint32_t left = wire_read_array(in); left > 0; left--)
-        wire_partitions_add(&archive->lost,
-                            (uint32_t)wire_read_uint(in, WIRE_PARTITION_COUNT_MAX - 1));
+    read_lost(in, &archive->lost);
 }
 
 enum wire_error archive_decode(struct span bytes, struct archive *archive)
@@ -114,7 +123,9 @@ enum wire_error archive_decode(struct span bytes, struct archive *archive)
         read_part(&in, format, &read.parts[i]);
     if (format > 1)
         read_rest(&in, &read);
-    read.has_access = format > 2;
+    if (format > 3)
+        read_lost(&in, &read.damaged);
+    read.has_access = format == 3 || (format > 3 && !wire_read_nil(&in));
     if (read.has_access) {
         const struct span key = wire_read_bin(&in, WIRE_KEYS_KEY_BYTES);
         if (key.size != WIRE_KEYS_KEY_BYTES)

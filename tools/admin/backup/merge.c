@@ -130,9 +130,10 @@ static int find_settled(const struct archive *archive, struct source two[2])
     return status;
 }
 
-static int merge_files(const struct archive_place *place, const struct archive *archive,
-                       struct merge_visitor visitor)
+int merge_backup(const struct archive_place *place, const struct archive *archive,
+                 struct merge_visitor visitor)
 {
+    lost_tell(archive);
     struct source *sources = wire_calloc(archive->partition_count, 2 * sizeof *sources);
     struct archive_file *files = wire_calloc(archive->partition_count, sizeof *files);
     int status = archive_has_files(place, archive) ? WIRE_EXIT_OK : WIRE_EXIT_STORAGE;
@@ -146,20 +147,5 @@ static int merge_files(const struct archive_place *place, const struct archive *
     for (size_t i = 0; i < archive->partition_count; i++)
         archive_file_close(&files[i]);
     free(files);
-    return status;
-}
-
-int merge_backup(const char *path, struct merge_visitor visitor, uint32_t *missing_slots)
-{
-    struct archive *archive = wire_calloc(1, sizeof *archive);
-    struct archive_place place;
-    int status = archive_open(path, &place, archive);
-    if (status == WIRE_EXIT_OK) {
-        lost_tell(archive);
-        *missing_slots = archive->missing_slots;
-        status = merge_files(&place, archive, visitor);
-        archive_close(&place);
-    }
-    free(archive);
     return status;
 }

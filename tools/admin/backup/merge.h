@@ -13,6 +13,7 @@ struct merge_visitor {
 
 int merge_cut(struct consistent_cut *cut, struct merge_visitor visitor);
 /* Checks all files before the first visit, and says if the backup is partial. */
-int merge_backup(const char *path, struct merge_visitor visitor, uint32_t *missing_slots);
+int merge_backup(const struct archive_place *place, const struct archive *archive,
+                 struct merge_visitor visitor);
 
 #endif

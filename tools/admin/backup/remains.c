@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "tools/admin/replay/wreck.h"
 #include "tools/inspect/report.h"
 #include "wire/log/batch.h"
 #include "wire/base/error.h"
@@ -22,17 +23,23 @@ static void take_record(void *context, const struct wire_slot_record *record)
         (struct remains_record){.slot = record->slot,
                                 .ballot = record->ballot,
                                 .known = record->learned,
-                                .order = self->record_count,
+                                .order = self->record_count + 1,
                                 .batch = buf_copy(was_dropped ? span_of(NULL, 0) : record->batch)};
 }
 
-static bool is_state_whole(const struct inspect_report *report)
+/* These come before all other records of their slots, since the journal may have newer ones. */
+static bool take_stranded(void *context, struct span key, struct span bytes)
 {
-    bool whole =
-        report->has_checkpoint && report->state.whole && report->damage_count <= INSPECT_DAMAGE_MAX;
-    for (uint64_t i = 0; whole && i < report->damage_count; i++)
-        whole = strcmp(report->damage[i].file, "state/data.mdb") != 0;
-    return whole;
+    struct remains *self = context;
+    struct wire_slot_record record;
+    wire_slot slot = 0;
+    for (size_t i = 0; i < key.size; i++)
+        slot = slot << 8 | key.data[i];
+    if (key.size != sizeof slot || wire_slot_record_decode(bytes, slot, &record) != WIRE_OK)
+        return false;
+    take_record(self, &record);
+    self->records[self->record_count - 1].order = 0;
+    return true;
 }
 
 static uint8_t seats_of(const struct inspect_report *report)
@@ -53,7 +60,7 @@ static int compare_order(const void *one, const void *other)
     const struct remains_record *a = one, *b = other;
     if (a->slot != b->slot)
         return a->slot < b->slot ? -1 : 1;
-    return a->order < b->order ? -1 : 1;
+    return (a->order > b->order) - (a->order < b->order);
 }
 
 /* Keeps only the last record of each slot in one directory: the directory's `chosen` applies to
@@ -70,7 +77,7 @@ static void keep_last(struct remains *self, size_t first, const struct remains_d
         record.known = record.known || record.slot <= directory->chosen;
         if (directory->identity.protocol == WIRE_PROTOCOL_QUEPAXA)
             record.ballot.round = wire_register_rank(wire_register_unpack(record.ballot.round));
-        if (is_last && record.batch->size > 0)
+        if (is_last && record.batch->size > 0 && record.slot > directory->cut)
             self->records[left++] = record;
         else
             buf_unref(&record.batch);
@@ -109,8 +116,14 @@ int remains_add(struct remains *self, const char *path)
                                    .seats = seats_of(&report),
                                    .is_intact = report.damage_count == 0 && report.has_hard_state &&
                                                 report.hard_state.admitted,
-                                   .has_state = is_state_whole(&report),
+                                   .has_state = report.has_checkpoint,
                                    .applied = report.applied};
+    directory->written = directory->chosen;
+    directory->cut = report.has_hard_state ? report.hard_state.cut : 0;
+    if (report.log_damaged > 0 && report.log_last > directory->chosen)
+        directory->written = report.log_last;
+    if (report.log.there && !report.log.whole)
+        wreck_walk(path, "log", take_stranded, self);
     keep_last(self, first, directory);
     return WIRE_EXIT_OK;
 }

@@ -18,7 +18,9 @@ struct remains_directory {
     wire_slot chosen;              /* its log holds the chosen values up to this slot */
     uint8_t seats;                 /* replicas of its group, as far as it knows */
     bool is_intact;                /* nothing in it is damaged, and its replica could vote */
-    bool has_state;                /* its last checkpoint is intact */
+    wire_slot cut;                 /* records up to it may be values that lost to a snapshot */
+    wire_slot written;             /* `chosen`, or the end of its log if that is damaged */
+    bool has_state;                /* the image of its last checkpoint is intact */
     wire_slot applied;             /* the last slot in that checkpoint */
 };
 

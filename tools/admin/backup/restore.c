@@ -15,6 +15,8 @@
 #include "tools/admin/backup/restore_prefix.h"
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/cluster/reshape.h"
+#include "tools/admin/follow/until.h"
+#include "tools/admin/follow/when.h"
 #include "tools/admin/progress.h"
 #include "wire/cli/say.h"
 #include "wire/cluster/origin.h"
@@ -43,6 +45,8 @@ struct restore {
     uint32_t count;                 /* partitions of the new cluster */
     uint64_t floor;                 /* new versions begin above it */
     bool is_unfinished; /* the cluster may hold a part of the backup, and a repetition can go on */
+    uint64_t revived;   /* keys whose TTL would have ended by now */
+    uint64_t age_ms;    /* of the backup */
     uint64_t parted;    /* keys outside the partition of their {tag} */
     struct wire_writer pairs[WIRE_PARTITION_COUNT_MAX]; /* by partition: not yet sent */
     unsigned open;                                      /* commands under way */
@@ -165,6 +169,7 @@ static void add_pair(struct restore *self, const struct archive_part *part, stru
     self->parted += partition != wire_table_partition(&self->shape->table, key, true);
     pair.version = head.version;
     pair.life = head.expiry == 0 ? 0 : head.expiry - part->log_time_ms;
+    self->revived += pair.life != 0 && pair.life <= self->age_ms;
     if (self->pairs[partition].size > 0 &&
         self->pairs[partition].size + key.size + pair.value.size > FILL_BYTES)
         send_fill(self, partition, false);
@@ -249,6 +254,10 @@ static void restore(struct restore *self, const struct archive_place *place, boo
         send_to_all(self, true);
     if (self->status == WIRE_EXIT_OK)
         tell_parted(self);
+    if (self->status == WIRE_EXIT_OK && self->revived > 0)
+        wire_say("%" PRIu64 " keys, such as locks or sessions, would have expired by now; they are "
+                 "back with the TTL that they had left",
+                 self->revived);
 }
 
 static uint64_t choose_floor(const struct archive *archive)
@@ -279,6 +288,7 @@ static void restore_locked(struct restore *self, const struct archive_place *pla
                    "give --without_tags");
     } else {
         self->floor = choose_floor(self->archive);
+        self->age_ms = when_age_ms(archive_time_ms(self->archive));
         self->net = client_net_new(&config);
         restore(self, place, is_over);
         client_net_destroy(&self->net);
@@ -359,6 +369,7 @@ static int run_for_prefix(const struct admin *admin, const char *path)
                         "the first 1 to %d bytes of the keys to bring back", WIRE_KEY_BYTES_MAX);
     if (cancels)
         wire_flags_fail(admin->program, "cancel", "it and --prefix", "only one of them");
+    restore_prefix_check(admin, &of_prefix);
     if (!read_lock(admin, &lock))
         return WIRE_EXIT_FAILED;
     if (lock.backup == 0)
@@ -373,7 +384,10 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (count != (cancels ? 0 : 1))
         wire_flags_fail(admin->program, NULL, count == 0 ? NULL : arguments[0], "%s",
                         cancels ? "no argument beside --cancel" : "DIR");
-    if (of_prefix.prefix != NULL || of_prefix.replaces || of_prefix.is_dry)
+    if (cancels && until_given != NULL)
+        wire_flags_fail(admin->program, "cancel", "it and --until", "only one of them");
+    if (of_prefix.prefix != NULL || of_prefix.replaces || of_prefix.is_dry ||
+        of_prefix.replaces_held || of_prefix.skips_expired || of_prefix.locks != NULL)
         return run_for_prefix(admin, arguments[0]);
     if (cancels)
         return cancel(admin);
@@ -384,7 +398,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     bool is_over = false;
     self->admin = self->clients.log.admin = admin;
     self->archive = archive;
-    self->status = archive_open(arguments[0], &place, archive);
+    self->status = until_open(arguments[0], until_take(admin), &place, archive);
     if (self->status == WIRE_EXIT_OK) {
         restore_into(self, &place, &is_over);
         archive_close(&place);
@@ -411,6 +425,20 @@ static const struct wire_flag flags[] = {
     {.name = "dry_run",
      .help = "of restore --prefix: only count the keys",
      .on = &of_prefix.is_dry},
+    {.name = "replace_with_ttl",
+     .help = "of restore --prefix: as --replace, and also keys with a TTL, which may be locks",
+     .on = &of_prefix.replaces_held},
+    {.name = "locks",
+     .argument = "short|all|none",
+     .help = "of restore --prefix: which keys that look like locks are left out (default: short)",
+     .text = &of_prefix.locks},
+    {.name = "without_expired",
+     .help = "of restore --prefix: leave out keys whose TTL would have ended by now",
+     .on = &of_prefix.skips_expired},
+    {.name = "yes",
+     .help = "of restore --prefix: write another cluster's keys without asking",
+     .on = &of_prefix.is_confirmed},
+    UNTIL_FLAG,
     {.name = "without_tags",
      .help = "go on although keys with the same {tag} may part",
      .on = &without_tags},
@@ -433,6 +461,10 @@ const struct admin_command admin_restore = {
         "are absent, with their TTLs, by ordinary writes. That includes keys of leases, and keys\n"
         "in Redis' databases 1 to 15, but neither MadKV's locks nor Redis engines. --replace\n"
         "also overwrites values that clients have just written, unless they have a TTL.\n"
+        "A key looks like a lock if it has a TTL, and its value ends with # and 32 hex digits.\n"
+        "--locks short leaves it out if that TTL ends within an hour.\n"
+        "\n" UNTIL_HELP "\n"
+        "\n"
         "The rest of this text is about a full restore.\n"
         "\n"
         "Running clients of the backup's cluster follow once it is done; start others only\n"

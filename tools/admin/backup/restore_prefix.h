@@ -8,10 +8,13 @@
 
 struct restore_prefix_flags {
     const char *prefix;
-    bool replaces, is_dry;
+    const char *locks; /* NULL: not given */
+    bool replaces, replaces_held, skips_expired, is_dry, is_confirmed;
 };
 
-/* Returns an exit status. */
+/* Ends the program on bad input. */
+void restore_prefix_check(const struct admin *admin, const struct restore_prefix_flags *flags);
+/* The handle has learned the cluster's shape. Returns an exit status. */
 int restore_prefix(const struct admin *admin, const char *path,
                    const struct restore_prefix_flags *flags);
 

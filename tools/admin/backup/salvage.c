@@ -1,6 +1,6 @@
 /* madkv-admin salvage: makes a backup from the directories of stopped servers, after groups have
- * lost their majorities. It takes the newest checkpoint of each partition and replays the logs that
- * follow it. */
+ * lost their majorities. It takes a checkpoint of each partition and replays the logs that follow
+ * it. Where the directories give no whole state, it saves each record whose checksum fits. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
@@ -9,165 +9,167 @@
 #include "actors/os/random.h"
 #include "client/net/clock.h"
 #include "server/store/kv_founding.h"
-#include "server/machine/kv_machine.h"
-#include "server/store/kv_store.h"
-#include "smr/applier/applier.h"
-#include "smr/applier/image.h"
 #include "tools/admin/admin.h"
 #include "tools/admin/backup/lost.h"
-#include "tools/admin/backup/old_state.h"
 #include "tools/admin/backup/remains.h"
 #include "tools/admin/backup/summary.h"
-#include "wire/log/batch.h"
+#include "tools/admin/replay/wreck.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
-
-enum { READER = 200 }; /* no replica's number, so the applier treats no call as its own */
 
 static const char *into;
 
 /* --- one partition ---------------------------------------------------------------------------- */
 
-/* Returns the directory with the newest intact checkpoint, or NULL. */
-static const struct remains_directory *newest(const struct remains *remains)
-{
-    const struct remains_directory *best = NULL;
-    for (size_t i = 0; i < remains->directory_count; i++) {
-        const struct remains_directory *directory = &remains->directories[i];
-        if (directory->has_state && (best == NULL || directory->applied > best->applied))
-            best = directory;
-    }
-    return best;
-}
-
-static struct smr_role applier_new(const struct wire_identity *identity, struct smr_machine machine)
-{
-    struct smr_config config = {.self = {.cluster = identity->cluster,
-                                         .group = identity->group,
-                                         .replica = READER,
-                                         .incarnation = identity->incarnation},
-                                .replica_count = identity->replica_count,
-                                .protocol = identity->protocol,
-                                .timing = smr_timing_default()};
-    config.timing.flush = 0; /* there is no acceptor to wait for */
-    config.self.birth = (struct wire_birth){.generation = 1};
-    config.checkpointing = (struct smr_checkpointing){.changed_bytes = SIZE_MAX / 4,
-                                                      .log_bytes = SIZE_MAX,
-                                                      .slots = UINT64_MAX,
-                                                      .unsaved_bytes_max = SIZE_MAX / 2};
-    return smr_applier_new(&config, machine);
-}
-
-static void feed(struct smr_role applier, struct wire_message m, struct smr_out *out)
-{
-    m.sender.replica = READER;
-    applier.ops->receive(applier.self, client_clock(), &m, out);
-}
-
-/* Applies the best record of each slot, up to the first gap. Returns the last slot up to which all
- * records are known. */
-static wire_slot replay(struct smr_role applier, const struct remains *remains)
-{
-    wire_slot applied = smr_applier_applied(applier), known = applied;
-    for (size_t i = 0; i < remains->record_count; i++) {
-        const struct remains_record *record = &remains->records[i];
-        struct smr_out out = {0};
-        if (record->slot <= applied)
-            continue; /* another record of that slot */
-        if (record->slot > applied + 1)
-            break;
-        if (record->known && known == applied)
-            known++;
-        feed(applier,
-             (struct wire_message){.type = WIRE_MESSAGE_CHOSEN,
-                                   .chosen = {.slot = record->slot},
-                                   .payload = record->batch},
-             &out);
-        smr_out_free(&out);
-        applied++;
-    }
-    return known;
-}
-
-/* Has the machine save its changes into the old state. Returns the image of the result. */
-static struct buf *save(struct smr_role applier, struct smr_machine machine)
-{
-    struct smr_out out = {0};
-    struct buf *image = machine.base->ops->image(machine.base->self);
-    feed(applier,
-         (struct wire_message){.type = WIRE_MESSAGE_ADMIN,
-                               .admin = {.action = WIRE_ADMIN_CHECKPOINT}},
-         &out);
-    for (size_t i = 0; i < out.count; i++) {
-        if (!smr_is_send(out.effects[i].kind) ||
-            out.effects[i].message.type != WIRE_MESSAGE_CHECKPOINT)
-            continue;
-        buf_unref(&image);
-        image = buf_ref(out.effects[i].message.payload);
-        machine.ops->save(machine.self, buf_span(image));
-    }
-    smr_out_free(&out);
-    return image;
-}
-
-/* A partition after its logs were replayed. */
+/* A partition while its logs are replayed. */
 struct rescued {
-    struct old_state *state; /* NULL: no directory of it was given */
-    struct buf *image;       /* of that state; NULL: the state is empty */
-    wire_slot known;         /* as in struct archive_part */
+    struct replay replay;      /* closed: no directory of it was given */
+    const char *path;          /* the directory of its checkpoint; NULL: it begins empty */
+    struct wire_writer damage; /* a line for each thing in that checkpoint which cannot be read */
+    bool lacks_image;          /* the checkpoint's image is lost */
+    bool has_hole;             /* slots are missing in its log */
+    wire_slot known;           /* as in struct archive_part */
 };
 
-static int misfits(uint32_t partition)
+static bool is_damaged(const struct rescued *self)
 {
-    wire_say("partition %" PRIu32
-             ": its pairs are not those of its checkpoint and log; nothing was saved",
-             partition);
-    return WIRE_EXIT_STORAGE;
+    return self->replay.base != NULL && (!self->replay.is_whole || self->has_hole);
 }
 
-static int rescue(struct remains *remains, struct settle *settle, struct rescued *rescued)
+/* Returns the slot up to which the logs once had all records. */
+static wire_slot last_written(const struct remains *remains)
+{
+    wire_slot last = 0;
+    for (size_t i = 0; i < remains->directory_count; i++)
+        last = remains->directories[i].written > last ? remains->directories[i].written : last;
+    return last;
+}
+
+/* Returns true if the logs have all those records behind that slot. */
+static bool go_on_from(const struct remains *remains, wire_slot applied)
+{
+    for (size_t i = 0; i < remains->record_count; i++)
+        applied += remains->records[i].slot == applied + 1;
+    return applied >= last_written(remains);
+}
+
+/* Begins the replay with that directory's checkpoint, or without one. Returns false if that is of
+ * another partition. */
+static bool begin_with(struct rescued *self, const struct remains *remains, const char *path)
 {
     const struct wire_identity *identity = &remains->directories[0].identity;
-    const struct remains_directory *best = newest(remains);
     const struct kv_founding founding = kv_founding_of(identity);
-    struct smr_image image;
-    remains_sort(remains, best == NULL ? 0 : best->applied);
+    struct wire_writer image = {0};
+    replay_close(&self->replay);
+    replay_open(&self->replay, into, &founding, 1);
+    wire_writer_clear(&self->damage);
+    self->path = path;
+    if (path != NULL)
+        wreck_load(path, &self->replay, &image, &self->damage);
+    const bool is_ours = replay_begin(&self->replay, identity->cluster, wire_writer_span(&image));
+    self->lacks_image = image.size == 0 && !self->replay.is_whole;
+    wire_writer_free(&image);
+    return is_ours;
+}
+
+static int compare_newer_first(const void *one, const void *other)
+{
+    const struct remains_directory *a = one, *b = other;
+    if (a->has_state != b->has_state)
+        return a->has_state ? -1 : 1;
+    return (a->applied < b->applied) - (a->applied > b->applied);
+}
+
+/* The best beginning is a whole state from which the logs go on. Else it is the newest one. */
+static void choose_beginning(struct rescued *self, struct remains *remains)
+{
+    const struct remains_directory *all = remains->directories;
+    const size_t count = remains->directory_count;
+    qsort(remains->directories, count, sizeof *all, compare_newer_first);
+    for (size_t i = 0; i < count && all[i].has_state; i++) {
+        if ((all[i].applied == all[0].applied || go_on_from(remains, all[i].applied)) &&
+            begin_with(self, remains, all[i].path) && self->replay.is_whole)
+            return;
+    }
+    const bool has_all_slots =
+        go_on_from(remains, 0) && (!all[0].has_state || last_written(remains) >= all[0].applied);
+    for (size_t i = 0; i < count && !has_all_slots; i++) {
+        if (begin_with(self, remains, all[i].path) &&
+            (self->replay.applied > 0 || self->replay.totals.pairs > 0))
+            return;
+    }
+    begin_with(self, remains, NULL);
+}
+
+static void tell_hole(struct rescued *self, wire_slot last)
+{
+    wire_say("partition %" PRIu32 ": left out: the changes of slots %" PRIu64 " to %" PRIu64
+             ", which no directory has",
+             self->replay.founding.partition, self->replay.applied + 1, last);
+    self->has_hole = true;
+}
+
+/* Applies the best record of each slot. A slot that no replica has ever written ends the log. */
+static void replay_logs(struct rescued *self, const struct remains *remains)
+{
+    const wire_slot written = last_written(remains);
+    self->known = self->replay.applied;
+    for (size_t i = 0; i < remains->record_count; i++) {
+        const struct remains_record *record = &remains->records[i];
+        const wire_slot next = self->replay.applied + 1;
+        if (record->slot < next)
+            continue; /* another record of that slot */
+        if (record->slot > next && record->slot - 1 > written)
+            break;
+        if (record->slot > next)
+            tell_hole(self, record->slot - 1);
+        self->known += record->known && self->known + 1 == record->slot;
+        if (self->has_hole)
+            replay_apply_behind_hole(&self->replay, record->slot, record->batch);
+        else
+            replay_apply(&self->replay, record->batch);
+    }
+    if (self->replay.applied < written)
+        tell_hole(self, written);
+}
+
+static void tell_damage(const struct rescued *self)
+{
+    const uint32_t partition = self->replay.founding.partition;
+    const char *end = (const char *)self->damage.data + self->damage.size;
+    wire_say("partition %" PRIu32 ": the state in '%s' is damaged; %" PRIu64 " pairs are sound",
+             partition, self->path, self->replay.totals.pairs);
+    for (const char *line = (const char *)self->damage.data; self->damage.size > 0 && line < end;) {
+        const char *stop = memchr(line, '\n', (size_t)(end - line));
+        wire_say("partition %" PRIu32 ": left out: %.*s", partition, (int)(stop - line), line);
+        line = stop + 1;
+    }
+    if (self->lacks_image)
+        wire_say("partition %" PRIu32 ": left out: its log, since the record of where that state "
+                 "ends is damaged; TTLs may be too long",
+                 partition);
+    else if (self->damage.size == 0)
+        wire_say("partition %" PRIu32 ": left out: pairs that the file no longer shows", partition);
+}
+
+static int rescue(struct remains *remains, struct settle *settle, struct rescued *self)
+{
+    remains_sort(remains, 0);
+    choose_beginning(self, remains);
+    remains_sort(remains, self->replay.applied);
     if (remains_conflict(remains) != 0) {
         wire_say("partition %" PRIu32 ": slot %" PRIu64
                  " differs between the directories: one of them is of another history; "
                  "give them one by one, and compare",
-                 identity->group, remains_conflict(remains));
+                 self->replay.founding.partition, remains_conflict(remains));
         return WIRE_EXIT_IDENTITY;
     }
-    rescued->state = old_state_open(best == NULL ? NULL : best->path);
-    if (rescued->state == NULL)
-        return WIRE_EXIT_STORAGE;
-    struct smr_machine machine = kv_machine_found(old_state_base(rescued->state), &founding);
-    struct smr_role applier = applier_new(identity, machine);
-    rescued->known = replay(applier, remains);
-    rescued->image = save(applier, machine);
-    applier.ops->destroy(applier.self);
-    settle_found(settle, &founding);
-    if (rescued->image != NULL && (smr_image_decode(buf_span(rescued->image), &image) != WIRE_OK ||
-                                   !settle_take_image(settle, &image)))
-        return misfits(identity->group);
+    if (!self->replay.is_whole)
+        tell_damage(self);
+    if (!self->lacks_image)
+        replay_logs(self, remains);
+    replay_end(&self->replay, settle);
     return WIRE_EXIT_OK;
-}
-
-static int write_file(const struct rescued *rescued, struct settle *settle,
-                      struct archive_file *file)
-{
-    struct smr_image image = {0};
-    struct smr_totals totals = {0};
-    if (rescued->image != NULL)
-        smr_image_decode(buf_span(rescued->image), &image); /* rescue has checked it */
-    int status = old_state_write(rescued->state, settle, file, &totals);
-    bool fits = rescued->image == NULL ? totals.pairs == 0 : kv_store_fits(image.part, &totals);
-    file->part.slot = image.applied;
-    file->part.known = rescued->known;
-    file->part.log_time_ms = image.log_time_ms;
-    file->part.version = settle_version(settle, file->partition, image.applied);
-    return status == WIRE_EXIT_OK && !fits ? misfits(file->partition) : status;
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */
@@ -264,6 +266,8 @@ static void tell(const struct archive *archive, const struct remains *partitions
         const struct archive_part *part = &archive->parts[i];
         if (partitions[i].directory_count == 0)
             continue; /* it owned no hash slot, or is lost */
+        if (wire_partitions_has(&archive->damaged, i))
+            continue; /* it has lines of its own */
         if (remains_are_complete(&partitions[i], part->known))
             wire_say("partition %" PRIu32 ": all changes up to slot %" PRIu64
                      " are there; the directories of all its replicas are intact, and end there",
@@ -282,16 +286,17 @@ static void tell(const struct archive *archive, const struct remains *partitions
 
 /* Needs the images of all states: they decide the transactions and the owners of hash slots. */
 static int write_files(const struct archive_place *place, struct archive *archive,
-                       const struct rescued *rescued, struct settle *settle)
+                       struct rescued *rescued, struct settle *settle)
 {
     uint32_t count = archive->partition_count;
     int status = WIRE_EXIT_OK;
     for (uint32_t i = 0; i < count && status == WIRE_EXIT_OK; i++) {
         struct archive_file file = {0};
-        wire_say_fleeting("writing partition %" PRIu32 " of %" PRIu32, i, count);
         status = archive_file_create(place, i, &file);
-        if (status == WIRE_EXIT_OK && rescued[i].state != NULL)
-            status = write_file(&rescued[i], settle, &file);
+        if (status == WIRE_EXIT_OK && rescued[i].replay.base != NULL)
+            status = replay_write(&rescued[i].replay, settle, &file);
+        file.part.known = rescued[i].known;
+        replay_close(&rescued[i].replay);
         if (status == WIRE_EXIT_OK)
             status = settle_end_file(settle, &file);
         archive->parts[i] = file.part;
@@ -319,44 +324,57 @@ static int write_access(const struct archive_place *place, struct archive *archi
     return status;
 }
 
-static int write_archive(struct archive *archive, const struct rescued *rescued,
-                         struct settle *settle, int count, char **paths)
+/* Returns true if each hash slot has an owner. */
+static bool choose_owners(struct settle *settle, const struct rescued *rescued, uint32_t count)
 {
-    struct archive_place place;
-    int status = archive_create(into, &place);
-    if (status != WIRE_EXIT_OK)
-        return status;
-    status = write_files(&place, archive, rescued, settle);
+    bool has_all = settle_choose_owners(settle) == 0;
+    for (uint32_t i = 0; i < count && !has_all && lost_given == NULL; i++) {
+        has_all = rescued[i].lacks_image;
+        if (has_all)
+            settle_adopt_slots(settle, i);
+    }
+    return has_all;
+}
+
+static int save(struct archive_place *place, struct archive *archive, struct remains *partitions)
+{
+    struct rescued *rescued = wire_calloc(archive->partition_count, sizeof *rescued);
+    struct settle *settle = settle_new(archive->partition_count, &archive->lost);
+    int status = WIRE_EXIT_OK;
+    for (uint32_t i = 0; i < archive->partition_count && status == WIRE_EXIT_OK; i++) {
+        if (partitions[i].directory_count > 0)
+            status = rescue(&partitions[i], settle, &rescued[i]);
+        if (is_damaged(&rescued[i]))
+            wire_partitions_add(&archive->damaged, i);
+    }
+    if (status == WIRE_EXIT_OK && !choose_owners(settle, rescued, archive->partition_count))
+        status = judge_missing(archive, partitions, settle);
+    settle_describe(settle, archive);
     if (status == WIRE_EXIT_OK)
-        status = write_access(&place, archive, count, paths);
-    if (status == WIRE_EXIT_OK)
-        status = archive_complete(&place, archive);
-    archive_close(&place);
+        status = write_files(place, archive, rescued, settle);
+    for (uint32_t i = 0; i < archive->partition_count; i++) {
+        replay_close(&rescued[i].replay);
+        wire_writer_free(&rescued[i].damage);
+    }
+    settle_free(&settle);
+    free(rescued);
     return status;
 }
 
 static int salvage_all(int count, char **paths, struct archive *archive, struct remains *partitions)
 {
-    struct rescued rescued[WIRE_PARTITION_COUNT_MAX] = {{0}};
+    struct archive_place place;
     int status = look(count, paths, archive, partitions);
+    if (status == WIRE_EXIT_OK)
+        status = archive_create(into, &place);
     if (status != WIRE_EXIT_OK)
         return status;
-    struct settle *settle = settle_new(archive->partition_count, &archive->lost);
-    for (uint32_t i = 0; i < archive->partition_count && status == WIRE_EXIT_OK; i++) {
-        if (partitions[i].directory_count > 0)
-            status = rescue(&partitions[i], settle, &rescued[i]);
-    }
-    if (status == WIRE_EXIT_OK && settle_choose_owners(settle) > 0)
-        status = judge_missing(archive, partitions, settle);
-    settle_describe(settle, archive);
+    status = save(&place, archive, partitions);
     if (status == WIRE_EXIT_OK)
-        status = write_archive(archive, rescued, settle, count, paths);
-    for (uint32_t i = 0; i < archive->partition_count; i++) {
-        buf_unref(&rescued[i].image);
-        if (rescued[i].state != NULL)
-            old_state_close(&rescued[i].state);
-    }
-    settle_free(&settle);
+        status = write_access(&place, archive, count, paths);
+    if (status == WIRE_EXIT_OK)
+        status = archive_complete(&place, archive);
+    archive_close(&place);
     return status;
 }
 
@@ -376,6 +394,8 @@ static int run(const struct admin *admin, int count, char **arguments)
         tell(archive, partitions);
         summary_print(admin, "saved into", into, archive, client_clock() - begun);
     }
+    if (status == WIRE_EXIT_OK && wire_partitions_count(&archive->damaged) > 0)
+        status = WIRE_EXIT_STORAGE;
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
         remains_free(&partitions[i]);
     free(partitions);
@@ -400,7 +420,11 @@ const struct admin_command admin_salvage = {
     .more = "Give the --backer_path of every server whose disk can be read, of all partitions,\n"
             "also of emptied ones. Nothing in them is changed. The command says up to which\n"
             "slot of the log the backup is sure to have all changes. It completes a transaction\n"
-            "over several partitions if it finds the decision, and else leaves it out.",
+            "over several partitions if it finds the decision, and else leaves it out.\n"
+            "\n"
+            "If damage has cost anything, the command saves each record whose checksum fits,\n"
+            "names the others, says PARTIAL and ends with status 6. That backup can be restored.\n"
+            "While it runs, the new directory needs room for a second copy of the pairs.",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .offline = true,

@@ -10,6 +10,7 @@ struct settle {
     uint32_t count;                          /* partitions */
     struct wire_partitions lost;             /* partitions that are left out */
     struct wire_writer block;                /* scratch: pairs on their way into a file */
+    struct wire_writer rest;                 /* see settle_rest */
     bool is_there[WIRE_PARTITION_COUNT_MAX]; /* by partition: its state is present */
     struct kv_store stores[]; /* by partition: its deals, and the pairs that were set aside */
 };
@@ -35,6 +36,7 @@ void settle_free(struct settle **settle)
     for (uint32_t i = 0; i < self->count; i++)
         kv_store_clear(&self->stores[i]);
     wire_writer_free(&self->block);
+    wire_writer_free(&self->rest);
     free(self);
 }
 
@@ -147,6 +149,15 @@ uint32_t settle_choose_owners(struct settle *self)
     return wire_slots_count(&missing);
 }
 
+void settle_adopt_slots(struct settle *self, uint32_t partition)
+{
+    const struct wire_slots owned = owned_slots(self);
+    for (uint32_t slot = 0; slot < WIRE_HASH_SLOT_COUNT; slot++) {
+        if (!wire_slots_has(&owned, slot))
+            wire_slots_add(&self->stores[partition].share.now.owned, slot);
+    }
+}
+
 bool settle_has_forgotten(const struct settle *self)
 {
     struct wire_slots all = owned_slots(self);
@@ -200,15 +211,20 @@ int settle_write(struct settle *self, struct archive_file *file, struct span pai
     struct wire_reader in = wire_reader_of(pairs);
     struct span key, value;
     wire_writer_clear(&self->block);
+    wire_writer_clear(&self->rest);
     while (smr_snapshot_next(&in, &key, &value)) {
-        if (!is_own(store, key))
-            continue;
-        if (store->deals.kept_count > 0 && kv_deals_keep(&store->deals, key, false))
+        const bool is_owned = is_own(store, key);
+        const bool is_locked = is_owned && kv_deals_keep(&store->deals, key, false);
+        if (is_locked)
             kv_store_set(store, key, value);
-        else
-            smr_snapshot_put(&self->block, key, value);
+        smr_snapshot_put(is_owned && !is_locked ? &self->block : &self->rest, key, value);
     }
     return archive_file_write(file, wire_writer_span(&self->block));
+}
+
+struct span settle_rest(const struct settle *self)
+{
+    return wire_writer_span(&self->rest);
 }
 
 static bool is_decided(const struct settle *self, const struct wire_deal *deal)

@@ -41,6 +41,8 @@ bool settle_is_whole(const struct settle *self, const struct wire_slots *excused
  * with several owners stays with the latest. One without an owner goes to the partition that was
  * taking it. Returns how many hash slots are in no state. */
 uint32_t settle_choose_owners(struct settle *self);
+/* After that: a partition whose image is lost gets all hash slots that are in no state. */
+void settle_adopt_slots(struct settle *self, uint32_t partition);
 /* Returns true if a state gave such missing hash slots to a partition that is neither present nor
  * lost. */
 bool settle_has_forgotten(const struct settle *self);
@@ -50,6 +52,9 @@ void settle_describe(const struct settle *self, struct archive *archive);
 /* Writes a list of pairs (smr_snapshot_put) to the file of their partition, but sets aside those
  * that a transaction may change. Returns an exit status, as archive_file_write does. */
 int settle_write(struct settle *self, struct archive_file *file, struct span pairs);
+
+/* Returns the list of pairs that the last settle_write has kept out of the file. */
+struct span settle_rest(const struct settle *self);
 
 /* Applies the committed transactions, and visits the pairs that were set aside or are new, keys
  * ascending. Call it once for each partition, after all images and pairs. */

@@ -45,6 +45,10 @@ static void ask(struct stream *self, wire_time now)
         .sender = {.role = WIRE_ROLE_CLIENT, .cluster = self->at.cluster, .group = self->at.group},
         .snapshot_ask = {.peer = self->giver, .from = self->at.snapshot}};
     smr_receiver_ask(&self->at, wanted_image(self), &m);
+    if (self->start != NULL && self->state == STREAM_IMAGE) {
+        buf_unref(&m.payload);
+        m.payload = buf_copy(span_text("whole"));
+    }
     if (client_link_send(self->link, &m))
         self->asked_at = now;
     wire_message_clear(&m);
@@ -83,10 +87,25 @@ static bool take_image(struct stream *self)
     return true;
 }
 
+static int write_piece(struct stream *self, const struct wire_message *m)
+{
+    const bool is_image = self->state == STREAM_IMAGE;
+    const struct span bytes = buf_span(m->payload);
+    int status = is_image ? WIRE_EXIT_OK : settle_write(self->settle, self->file, bytes);
+    if (status != WIRE_EXIT_OK || self->start == NULL)
+        return status;
+    if (is_image)
+        return start_add(self->start, START_IMAGE, self->at.group, bytes);
+    status = start_add(self->start, START_PAIRS, self->at.group, settle_rest(self->settle));
+    return status == WIRE_EXIT_OK && m->snapshot.last
+               ? start_add_blocks(self->start, self->at.group, self->file->part.blocks)
+               : status;
+}
+
 static void take_piece(struct stream *self, const struct wire_message *m)
 {
     bool is_image = self->state == STREAM_IMAGE;
-    if (!is_image && settle_write(self->settle, self->file, buf_span(m->payload)) != WIRE_EXIT_OK) {
+    if (write_piece(self, m) != WIRE_EXIT_OK) {
         self->state = STREAM_FAILED;
         return;
     }

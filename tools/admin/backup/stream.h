@@ -7,7 +7,7 @@
 #include "client/net/link.h"
 #include "smr/snapshot/pace.h"
 #include "smr/snapshot/snapshot.h"
-#include "tools/admin/backup/settle.h"
+#include "tools/admin/replay/start.h"
 
 enum stream_state {
     STREAM_IMAGE,  /* receiving the image */
@@ -25,6 +25,7 @@ struct stream {
     struct client_link *link;     /* to the giver */
     struct archive_file *file;    /* takes the pairs */
     struct settle *settle;        /* takes the pairs of unfinished transactions */
+    struct piece *start;          /* takes what a replay needs beside the file; may be NULL */
     struct wire_writer image;     /* the bytes received so far */
     wire_time asked_at;           /* when the open request was sent; 0: none is open */
     size_t unfinished;            /* bytes of the next message at the last look */

@@ -1,9 +1,9 @@
 #include "tools/admin/backup/summary.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "tools/admin/backup/lost.h"
+#include "tools/admin/follow/when.h"
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
 
@@ -18,6 +18,17 @@ static void write_part(struct json *json, uint32_t partition, const struct archi
     json_close(json, '}');
 }
 
+static void write_partitions(struct json *json, const char *name,
+                             const struct wire_partitions *partitions)
+{
+    json_open_member(json, name, '[');
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        if (wire_partitions_has(partitions, i))
+            json_number(json, i);
+    }
+    json_close(json, ']');
+}
+
 static void write_state(struct json *json, const struct archive *archive)
 {
     json_name(json, span_text("tags"));
@@ -28,12 +39,8 @@ static void write_state(struct json *json, const struct archive *archive)
     json_bool_member(json, "partial", archive_is_partial(archive));
     json_number_member(json, "missing_slots", archive->missing_slots);
     json_number_member(json, "undecided", archive->undecided);
-    json_open_member(json, "lost", '[');
-    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
-        if (wire_partitions_has(&archive->lost, i))
-            json_number(json, i);
-    }
-    json_close(json, ']');
+    write_partitions(json, "lost", &archive->lost);
+    write_partitions(json, "damaged", &archive->damaged);
 }
 
 static void print_json(const char *path, const struct archive *archive, wire_time took)
@@ -45,6 +52,7 @@ static void print_json(const char *path, const struct archive *archive, wire_tim
     json_hex_member(&json, "cluster", true, archive->cluster);
     json_hex_member(&json, "id", true, archive->id);
     json_number_member(&json, "time", archive->time_s);
+    json_known_member(&json, "moment_ms", archive->moment_ms != 0, archive->moment_ms);
     json_number_member(&json, "took_ms", (uint64_t)(took / WIRE_MS));
     write_state(&json, archive);
     json_open_member(&json, "partitions", '[');
@@ -58,9 +66,7 @@ static void print_json(const char *path, const struct archive *archive, wire_tim
 void summary_print(const struct admin *admin, const char *done, const char *path,
                    const struct archive *archive, wire_time took)
 {
-    char when[32] = "";
-    time_t time_s = (time_t)archive->time_s;
-    struct tm utc;
+    char when[WHEN_BYTES];
     uint64_t pairs = 0, bytes = 0;
     lost_tell(archive);
     if (admin->json) {
@@ -71,11 +77,10 @@ void summary_print(const struct admin *admin, const char *done, const char *path
         pairs += archive->parts[i].totals.pairs;
         bytes += archive->parts[i].totals.bytes;
     }
-    if (gmtime_r(&time_s, &utc) != NULL)
-        strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &utc);
-    printf("%s %s: made %s of cluster %016" PRIx64 "; %" PRIu64
+    printf("%s %s: %s %s of cluster %016" PRIx64 "; %" PRIu64
            " pairs, %.1f MB, in %u partitions%s%s\n",
-           done, path, when, archive->cluster, pairs, (double)bytes / 1e6, archive->partition_count,
-           archive->tags == ARCHIVE_TAGS_ON ? ", with tags" : "",
+           done, path, archive->moment_ms == 0 ? "made" : "the moment",
+           when_text(archive_time_ms(archive), when), archive->cluster, pairs, (double)bytes / 1e6,
+           archive->partition_count, archive->tags == ARCHIVE_TAGS_ON ? ", with tags" : "",
            archive_is_partial(archive) ? "; PARTIAL" : "");
 }

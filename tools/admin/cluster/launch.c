@@ -97,6 +97,22 @@ static void add_servers(const struct cluster *cluster, struct wire_writer *out)
         wire_write_format(out, " --key_tags on");
 }
 
+/* Keeps the way back open if a manager does. */
+static void add_release(const struct cluster *cluster, struct wire_writer *out)
+{
+    struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
+    for (wire_replica r = 0; r < cluster->manager_count; r++)
+        nodes[r] =
+            cluster_node(cluster, &(struct wire_seat){.group = WIRE_GROUP_MANAGERS, .replica = r});
+    client_status_of(nodes, cluster->manager_count, STATUS_MS, answers);
+    const char *release = status_oldest_release(answers, cluster->manager_count);
+    if (release != NULL)
+        wire_write_format(out, " --compatible_with %s", release);
+    for (wire_replica r = 0; r < cluster->manager_count; r++)
+        wire_writer_free(&answers[r].figures);
+}
+
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
                            const char *directory, struct wire_writer *out)
 {
@@ -115,6 +131,7 @@ const char *launch_command(const struct cluster *cluster, const struct wire_seat
         wire_write_format(out, " --protocol %s", wire_protocol_text(cluster->shape.map.protocol));
     if (wire_keys_default() != NULL)
         wire_write_format(out, " --keys DIRECTORY-OF-KEYS");
+    add_release(cluster, out);
     wire_write_format(out, " --backer_path %s-DIRECTORY", directory);
     wire_write_raw(out, span_of("", 1));
     return (const char *)out->data;

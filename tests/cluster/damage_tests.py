@@ -1,0 +1,125 @@
+"""`salvage` saves what damage has left, and a replica rebuilds what it derives from its pairs."""
+
+import json
+import re
+import shutil
+
+from backup_tests import admin
+from harness import EXIT_STORAGE, run
+from nodes import come_back
+from lab.checks import end, figure, require, wait_until
+from lab.guests import python_module
+
+KEYS = [f"session/{number:05}" for number in range(3000)]
+PAGE = 4096
+
+
+def fill(cluster, team):
+    """The log no longer has the pairs; it has 20 later writes."""
+    def has_index():
+        team.put("tick", "x", 86400)
+        admin(cluster.manager_addrs, "checkpoint")
+        return figure(cluster, "s0.0", "state.expiry_index_bytes")
+    wait_until("indexed", has_index)
+    for first in range(0, len(KEYS), 1000):
+        team.put_many({key: f"value of {key} {'v' * 60}" for key in KEYS[first:first + 1000]}, ttl=86400)
+    admin(cluster.manager_addrs, "checkpoint")
+    saved = figure(cluster, "s0.0", "applier.saved_slot")
+    wait_until("cut", lambda: team.put("tick", "x") and figure(cluster, "s0.0", "acceptor.cut_slot") >= saved)
+    for number in range(20):
+        team.put(f"later/{number}", f"logged {number:02}")
+    team.put("tick", "x")
+
+
+def harm(path, text, change=lambda data, at: data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]):
+    """Changes each place in the file that has the text."""
+    with open(path, "rb") as file:
+        data = file.read()
+    places = [found.end() - 1 for found in re.finditer(re.escape(text), data)]
+    for at in places:
+        data = change(data, at)
+    with open(path, "wb") as file:
+        file.write(data)
+    return len(places)
+
+
+def zero_page(data, at):
+    return data[:at - at % PAGE] + bytes(PAGE) + data[at - at % PAGE + PAGE:]
+
+
+INDEX_ENTRY = b"\x0d\0\0\0session/01500"
+
+
+def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place):
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"]) as cluster, \
+            python_module().Client(cluster.manager_addrs) as team:
+        fill(cluster, team)
+        team.transact(lambda tx: tx.put("tick", next(iter(tx.pairs(prefix="session/0002", reverse=True)))[0]))
+        end(cluster, "s0.0")
+        sound = cluster.data_path("s0.0")
+    everything, state = {*KEYS, *(f"later/{number}" for number in range(20)), "tick"}, place.path("copy/state/data.mdb")
+
+    def salvage(*more):
+        """Returns what it says, and the keys that it lacks."""
+        shutil.rmtree(place.path("saved"), ignore_errors=True)
+        done = run("madkv-admin", ["--json", "salvage", "--into", place.path("saved"), place.path("copy"), *more])
+        dumped = run("madkv-admin", ["dump", "--backup", place.path("saved")])
+        lacks = everything - {line.split()[1] for line in dumped.succeeded().splitlines() if line.startswith("PUT ")}
+        said = json.loads(done.ended_with(EXIT_STORAGE if lacks else 0))
+        require(said["partial"] == bool(lacks) == bool(said["damaged"]) == ("PARTIAL" in dumped.stderr), done.stderr)
+        shutil.rmtree(place.path("copy"))
+        shutil.copytree(sound, place.path("copy"))
+        return done.stderr, lacks
+
+    shutil.copytree(sound, place.path("copy"))
+    require(harm(state, INDEX_ENTRY) and not salvage()[1], "a damaged index has cost pairs")
+    require(harm(state, b"value of session/01500") and not salvage(sound)[1], "the sound copy")
+    harm(state, b"value of session/01500")
+    said, lacks = salvage()
+    require(lacks == {"session/01500"} and "'session/01500'" in said, said)
+    for key in (b"00000", b"00700", b"01900"):
+        harm(state, b"value of session/" + key, zero_page)
+    said, lacks = salvage()
+    require(3 <= len(lacks) <= 3 * PAGE // 100 and "at 3 places" in said, f"{len(lacks)} are missing: {said}")
+    require(sum(harm(place.path(f"copy/{name}"), b"logged 07") for name in ("data.mdb", "journal")), "not in the log")
+    said, lacks = salvage()
+    require(lacks == {"later/7"} and "which no directory has" in said, f"{lacks}: {said}")
+    shutil.rmtree(place.path("copy/state"))
+    said, lacks = salvage()
+    require(lacks <= set(KEYS) and "slots 1 to" in said, said)
+    harm(state, b"image", lambda data, at: data[:at + 3] + bytes([data[at + 3] ^ 1]) + data[at + 4:])
+    said, lacks = salvage()
+    require(not lacks & set(KEYS) and "left out: its log" in said, said)
+    with place.cluster(1, 1, 1) as other:
+        require(admin(other.manager_addrs, "restore", place.path("saved"))["partial"], "the restore hides the loss")
+
+
+def test_lone_replica_rebuilds_a_damaged_index_of_ttls(place):
+    """First `verify` finds the damage, and then a start does."""
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"], alarms=True) as cluster, \
+            python_module().Client(cluster.manager_addrs, notice=None) as team:
+        fill(cluster, team)
+        state, flags = cluster.data_path("s0.0") + "/state/data.mdb", ["--manager_addrs", cluster.manager_addrs]
+
+        def damage_in_place():
+            with open(state, "r+b") as file:
+                for found in re.finditer(re.escape(INDEX_ENTRY), file.read()):
+                    file.seek(found.end() - 1)
+                    file.write(b"X")
+
+        def is_whole_again():
+            end(cluster, "s0.0")
+            is_sound = run("madkv-inspect", [cluster.data_path("s0.0")]).status == 0
+            come_back(cluster, "s0.0")
+            return is_sound
+        damage_in_place()
+        done = run("madkv-admin", [*flags, "verify"])
+        require(done.status == 0 and "s0.0 had a damaged index of TTLs" in done.stderr, done.stderr)
+        wait_until("rebuilt", lambda: not admin(cluster.manager_addrs, "verify")[1]["has_new_index"])
+        wait_until("sound", is_whole_again)
+        end(cluster, "s0.0")
+        damage_in_place()
+        come_back(cluster, "s0.0")
+        wait_until("found", lambda: cluster.log("s0.0").count("builds it anew") >= 2)
+        wait_until("sound", is_whole_again)
+        require(team.count(prefix="session/") == len(KEYS), "pairs are lost")

@@ -1,0 +1,450 @@
+#include "tools/admin/follow/follow.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "tools/admin/backup/backup_dir.h"
+#include "tools/admin/backup/consistent_cut.h"
+#include "tools/admin/follow/feed.h"
+#include "tools/admin/follow/full.h"
+#include "tools/admin/follow/mark.h"
+#include "tools/admin/follow/when.h"
+#include "tools/admin/keys_log.h"
+#include "tools/admin/survey.h"
+#include "wire/cli/say.h"
+
+#define LOOK_EVERY (500 * WIRE_MS) /* for a new shape, and between two tries for a moment */
+#define SYNC_EVERY WIRE_SECOND
+#define COMPLAIN_AFTER (5 * WIRE_SECOND) /* an election is no news */
+#define FULL_EVERY (WIRE_SECOND * 24 * 3600)
+#define FULL_AGAIN_MAX (600 * WIRE_SECOND) /* after one failure or gap after another */
+#define PRUNE_EVERY (WIRE_SECOND * 3600)
+#define NO_FULL UINT64_MAX
+
+enum {
+    TICK_MS = 100,
+    LOG_BYTES = 256 << 20, /* then the next file begins */
+    JUMP_MS = 1000,        /* a clock that drifts more between two looks was set */
+};
+
+struct follower {
+    const struct admin *admin;
+    const struct follow_flags *flags;
+    struct wire_shape shape;
+    struct tape tape;
+    struct feed feeds[WIRE_PARTITION_COUNT_MAX];
+    bool is_running; /* the tape has open files, and a position for each partition */
+
+    struct mark mark;     /* the newest moment */
+    bool is_pending;      /* it waits for its slots */
+    bool may_extend;      /* it is on the tape, and no full backup is newer */
+    wire_time mark_at;    /* the next one is due */
+    wire_time failing_at; /* since then none has succeeded; 0: the last one has */
+    char complaint[256];  /* why, as it was said last */
+
+    struct moment newest; /* that can be restored; id 0: none */
+    wire_time newest_at;  /* its end by client_clock; without one, the directory's beginning */
+
+    pid_t full;           /* under way, or 0 */
+    uint64_t full_number; /* of that one */
+    wire_slot full_slot;  /* first_slot of the run's first full backup, or NO_FULL */
+    wire_time full_at;    /* the next one is due */
+    wire_time full_again; /* the wait after the next failure or gap */
+    wire_time look_at, sync_at, prune_at;
+};
+
+static volatile sig_atomic_t is_stopped;
+
+static void stop(int number)
+{
+    (void)number;
+    is_stopped = 1;
+}
+
+/* --- the partitions --------------------------------------------------------------------------- */
+
+/* A partition that is not needed yet has a short log. Each full backup's own log gets all of it. */
+static void note_holds(struct follower *self)
+{
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        const wire_slot next = self->tape.positions[i].next;
+        if (self->feeds[i].count > 0)
+            self->feeds[i].hold = next > 1 && consistent_cut_needs(&self->shape, i) ? next - 1 : 1;
+    }
+}
+
+static void connect_feeds(struct follower *self)
+{
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        struct tape_position *position = &self->tape.positions[i];
+        const wire_incarnation incarnation = self->shape.lifecycles[i].incarnation;
+        const bool is_there = i < wire_map_partition_count(&self->shape.map);
+        const bool is_new = position->next == 0 || position->incarnation != incarnation;
+        if (!is_there || is_new) {
+            feed_close(&self->feeds[i]);
+            self->is_pending &= self->mark.record.parts[i].slot == 0;
+        }
+        if (is_there && is_new)
+            *position = (struct tape_position){incarnation, 1, 0};
+        if (is_there)
+            feed_connect(&self->feeds[i], &self->shape, i);
+        self->feeds[i].hold += self->feeds[i].hold == 0;
+    }
+}
+
+static void delay_full(struct follower *self)
+{
+    self->full_at = client_clock() + self->full_again;
+    self->full_again = wire_time_min(2 * self->full_again + WIRE_SECOND, FULL_AGAIN_MAX);
+}
+
+static void end_run(struct follower *self, uint32_t partition)
+{
+    wire_warn("partition %" PRIu32 " no longer has the log from slot %" PRIu64
+              " on, so a new full backup begins",
+              partition, self->tape.positions[partition].next);
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
+        feed_close(&self->feeds[i]);
+    self->is_running = self->tape.goes_on = self->is_pending = self->may_extend = false;
+    self->full_slot = NO_FULL;
+    self->mark_at = 0;
+    delay_full(self);
+}
+
+static int begin_files(struct follower *self)
+{
+    self->is_running = true;
+    connect_feeds(self);
+    note_holds(self);
+    return tape_turn(&self->tape);
+}
+
+/* The first pause only shows where the logs are. */
+static int begin_run(struct follower *self)
+{
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        const struct moment_part *part = &self->mark.record.parts[i];
+        self->tape.positions[i] = (struct tape_position){part->incarnation, part->slot, 0};
+    }
+    return begin_files(self);
+}
+
+static int receive(struct follower *self)
+{
+    const uint64_t lag_ms = (uint64_t)((client_clock() - self->newest_at) / WIRE_MS);
+    int status = WIRE_EXIT_OK;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX && status == WIRE_EXIT_OK; i++) {
+        if (self->feeds[i].count > 0)
+            status = feed_work(&self->feeds[i], &self->tape, lag_ms);
+        if (feed_has_gap(&self->feeds[i]))
+            end_run(self, i);
+    }
+    if (status == WIRE_EXIT_OK && self->is_running && self->tape.log.size >= LOG_BYTES)
+        status = tape_turn(&self->tape);
+    if (status == WIRE_EXIT_OK && self->is_running && client_clock() >= self->sync_at) {
+        status = tape_sync(&self->tape);
+        self->sync_at = client_clock() + SYNC_EVERY;
+        note_holds(self);
+    }
+    return status;
+}
+
+/* --- moments ---------------------------------------------------------------------------------- */
+
+static void note_restorable(struct follower *self, const struct moment *moment, wire_time at)
+{
+    char from[WHEN_BYTES], to[WHEN_BYTES];
+    when_text(self->newest.until_ms, from);
+    when_text(moment->time_ms, to);
+    if (self->newest.id == 0)
+        wire_say("'%s' can be restored from %s on", self->tape.path, to);
+    else if (moment->id != self->newest.id && moment->time_ms <= self->newest.until_ms)
+        wire_warn("this host's clock was set back from %s to %s", from, to);
+    else if (moment->run != self->newest.run || !moment_covers(&self->newest, moment->time_ms))
+        wire_warn("the time between %s and %s is missing; all from then on can be restored", from,
+                  to);
+    if (self->newest.run == moment->run && self->full == 0 && self->full_at > at + self->full_again)
+        self->full_again = 0; /* the run has outlived its full backup */
+    self->newest = *moment;
+    self->newest_at = at;
+}
+
+static int complete_moment(struct follower *self)
+{
+    struct moment_record *record = &self->mark.record;
+    for (uint32_t i = 0; i < record->partition_count; i++) {
+        if (record->parts[i].slot != 0 && record->parts[i].slot >= self->tape.positions[i].next)
+            return WIRE_EXIT_OK;
+    }
+    self->is_pending = false;
+    const int status = tape_add_moment(&self->tape, record);
+    if (status == WIRE_EXIT_OK && record->parts[0].slot >= self->full_slot)
+        note_restorable(self, &record->moment, self->mark.at);
+    return status;
+}
+
+/* Returns true if the newest moment still held at that time, which has just passed. */
+static bool is_quiet(const struct follower *self, uint64_t time_ms)
+{
+    const struct moment_record *record = &self->mark.record;
+    const uint64_t due_ms =
+        record->moment.time_ms + (uint64_t)((client_clock() - self->mark.at) / WIRE_MS);
+    if (!self->may_extend || self->newest.id != record->moment.id ||
+        time_ms <= self->newest.until_ms || time_ms + JUMP_MS < due_ms ||
+        time_ms > due_ms + JUMP_MS || !mark_fits(record, &self->shape))
+        return false;
+    for (uint32_t i = 0; i < record->partition_count; i++) {
+        if (record->parts[i].slot != 0 && self->feeds[i].changed_slot > record->parts[i].slot)
+            return false;
+    }
+    return mark_has_seen_all(&self->tape, &self->shape);
+}
+
+static void note_failure(struct follower *self, const char *problem)
+{
+    const wire_time now = client_clock();
+    self->failing_at = self->failing_at == 0 ? now : self->failing_at;
+    self->mark_at =
+        now + (now - self->failing_at < COMPLAIN_AFTER ? TICK_MS * WIRE_MS : 4 * LOOK_EVERY);
+    if (now - self->failing_at < COMPLAIN_AFTER || strcmp(self->complaint, problem) == 0)
+        return;
+    (void)snprintf(self->complaint, sizeof self->complaint, "%s", problem);
+    wire_warn("no new moment: %s", problem);
+}
+
+/* A pause in a slot that the tape has already shows a partition whose log has gone back. */
+static int take_moment(struct follower *self)
+{
+    struct moment_record *record = &self->mark.record;
+    const char *problem = mark_take(&self->mark, self->admin, &self->shape);
+    if (problem != NULL) {
+        note_failure(self, problem);
+        return WIRE_EXIT_OK;
+    }
+    if (self->complaint[0] != '\0')
+        wire_say("moments are made again");
+    self->failing_at = self->complaint[0] = 0;
+    record->moment.every_ms = self->flags->every_ms;
+    record->moment.until_ms = record->moment.time_ms;
+    if (!self->is_running)
+        return begin_run(self);
+    connect_feeds(self);
+    self->is_pending = self->may_extend = true;
+    for (uint32_t i = 0; i < record->partition_count && self->is_running; i++) {
+        if (record->parts[i].slot != 0 && record->parts[i].slot < self->tape.positions[i].next)
+            end_run(self, i);
+        else if (record->parts[i].slot != 0)
+            feed_spare(&self->feeds[i], self->mark.leaders[i]);
+    }
+    return WIRE_EXIT_OK;
+}
+
+static int keep_clients(const struct follower *self)
+{
+    const struct archive_place place = {.path = self->tape.path};
+    struct keys_log log = {.admin = self->admin};
+    int status = WIRE_EXIT_OK;
+    if (keys_log_read(&log, LOOK_EVERY / WIRE_MS) == NULL)
+        status = archive_write_access(&place, &(struct archive){0}, &log.access);
+    wire_access_free(&log.access);
+    return status;
+}
+
+/* Learns the shape, and marks the present if that is due. */
+static int look(struct follower *self)
+{
+    const wire_time now = client_clock();
+    const uint64_t time_ms = when_now_ms();
+    const bool is_due = now >= self->mark_at && !self->is_pending;
+    if (now < self->look_at && !is_due)
+        return WIRE_EXIT_OK;
+    const char *problem = mark_learn_shape(self->admin, &self->shape);
+    self->look_at = client_clock() + LOOK_EVERY * (problem == NULL ? 1 : 4);
+    if (problem != NULL)
+        note_failure(self, problem);
+    else if (self->is_running)
+        connect_feeds(self);
+    if (problem != NULL || !is_due)
+        return WIRE_EXIT_OK;
+    self->mark_at = now + (wire_time)self->flags->every_ms * WIRE_MS;
+    const int status = keep_clients(self);
+    if (status != WIRE_EXIT_OK || !is_quiet(self, time_ms))
+        return status == WIRE_EXIT_OK ? take_moment(self) : status;
+    self->failing_at = self->complaint[0] = 0;
+    self->newest.until_ms = time_ms;
+    self->newest_at = now;
+    return tape_note_quiet(&self->tape, (struct moment_quiet){self->newest.id, time_ms});
+}
+
+/* --- full backups ----------------------------------------------------------------------------- */
+
+static wire_time full_every(const struct follower *self)
+{
+    return wire_time_min(FULL_EVERY, (wire_time)self->flags->keep_ms * WIRE_MS / 2);
+}
+
+/* Notes the full backups of the present run. */
+static void note_fulls(struct follower *self, const struct moments *moments)
+{
+    for (size_t i = 0; i < moments->full_count; i++) {
+        const struct moments_full *full = &moments->fulls[i];
+        if (!self->tape.goes_on || full->number < self->tape.head.run)
+            continue;
+        const wire_time age = (wire_time)when_age_ms(full->time_s * 1000) * WIRE_MS;
+        self->full_slot = full->first_slot < self->full_slot ? full->first_slot : self->full_slot;
+        self->full_at = client_clock() + full_every(self) - age;
+    }
+}
+
+static void end_full(struct follower *self)
+{
+    struct moments moments;
+    moments_read(&moments, self->tape.path);
+    if (moments.full_count > 0 &&
+        moments.fulls[moments.full_count - 1].number == self->full_number) {
+        note_fulls(self, &moments);
+        self->full_at =
+            self->full_slot == NO_FULL ? self->full_at : client_clock() + full_every(self);
+        self->may_extend = false;
+        self->mark_at = self->prune_at = 0;
+    } else {
+        delay_full(self);
+        wire_warn("the full backup has failed, and is tried again");
+    }
+    moments_free(&moments);
+}
+
+/* Its pause comes after all slots that the tape has, so the next log continues it. */
+static int start_full(struct follower *self)
+{
+    char path[PATH_MAX];
+    const int status = self->tape.log.size == 0 && self->full_number != self->tape.number
+                           ? WIRE_EXIT_OK
+                           : tape_turn(&self->tape);
+    if (status != WIRE_EXIT_OK)
+        return status;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        struct tape_position *position = &self->tape.positions[i];
+        if (self->feeds[i].count > 0 && !consistent_cut_needs(&self->shape, i))
+            *position = (struct tape_position){position->incarnation, 1, 0};
+    }
+    self->full_number = self->tape.number;
+    self->full =
+        full_start(self->admin, moments_full_path(self->tape.path, self->full_number, path),
+                   self->flags->rate_mb);
+    if (self->full == 0)
+        delay_full(self);
+    return WIRE_EXIT_OK;
+}
+
+static int tend_fulls(struct follower *self)
+{
+    if (full_has_ended(&self->full))
+        end_full(self);
+    if (self->full != 0)
+        return WIRE_EXIT_OK;
+    if (client_clock() >= self->prune_at) {
+        tape_prune(&self->tape, self->flags->keep_ms);
+        self->prune_at = client_clock() + wire_time_min(PRUNE_EVERY, full_every(self) / 2);
+    }
+    const bool is_due =
+        self->is_running && self->failing_at == 0 && client_clock() >= self->full_at;
+    return is_due ? start_full(self) : WIRE_EXIT_OK;
+}
+
+/* --- the whole -------------------------------------------------------------------------------- */
+
+static void wait_for_slots(const struct follower *self)
+{
+    struct pollfd links[WIRE_PARTITION_COUNT_MAX];
+    nfds_t count = 0;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        const struct feed *feed = &self->feeds[i];
+        if (feed->count > 0 && feed->replicas[feed->source].link != NULL)
+            links[count++] = client_link_poll(feed->replicas[feed->source].link);
+    }
+    poll(links, count, TICK_MS);
+}
+
+static int run(struct follower *self)
+{
+    int status = self->tape.goes_on ? begin_files(self) : WIRE_EXIT_OK;
+    while (status == WIRE_EXIT_OK && !is_stopped) {
+        status = look(self);
+        if (status == WIRE_EXIT_OK)
+            status = tend_fulls(self);
+        if (status == WIRE_EXIT_OK)
+            status = receive(self);
+        if (status == WIRE_EXIT_OK && self->is_pending)
+            status = complete_moment(self);
+        wait_for_slots(self);
+    }
+    full_stop(&self->full);
+    backup_dir_tidy(self->tape.path);
+    return status;
+}
+
+/* Refuses at once what no wait would mend. */
+static bool may_follow(const struct admin *admin, const struct wire_shape *shape)
+{
+    struct keys_log log = {.admin = admin};
+    const char *problem = keys_log_read(&log, ADMIN_MANAGERS_MS);
+    wire_access_free(&log.access);
+    problem = problem == admin_unknown_call ? NULL : problem;
+    struct survey survey = survey_servers(shape, wire_map_partition_count(&shape->map));
+    for (uint32_t i = 0; i < survey.group_count && problem == NULL; i++) {
+        bool has_old = false, has_able = false;
+        for (wire_replica r = 0; r < survey.group_size; r++) {
+            const struct client_status *status = survey_replica(&survey, i, r);
+            has_old |= status_is_complete(status) && !consistent_cut_can_follow(status);
+            has_able |= consistent_cut_can_follow(status);
+        }
+        if (has_old && !has_able)
+            problem = admin_problem("partition %" PRIu32 " runs 0.5.0 or older: upgrade it", i);
+    }
+    survey_free(&survey);
+    if (problem != NULL)
+        wire_say("cannot follow the cluster: %s", problem);
+    return problem == NULL;
+}
+
+static int open_tape(struct follower *self, const char *path)
+{
+    struct moments found;
+    const int status = tape_open(&self->tape, path, self->shape.map.cluster, &found);
+    self->full_slot = NO_FULL;
+    note_fulls(self, &found);
+    moments_keep_restorable(&found);
+    if (found.count > 0)
+        self->newest = found.list[found.count - 1];
+    const uint64_t since_ms = found.count > 0 ? self->newest.until_ms : found.head.began_ms;
+    self->newest_at = client_clock() - (wire_time)when_age_ms(since_ms) * WIRE_MS;
+    moments_free(&found);
+    return status;
+}
+
+int follow(const struct admin *admin, const char *path, const struct follow_flags *flags)
+{
+    const struct sigaction action = {.sa_handler = stop, .sa_flags = (int)SA_RESETHAND};
+    struct follower *self = wire_calloc(1, sizeof *self);
+    int status = WIRE_EXIT_FAILED;
+    self->admin = admin;
+    self->flags = flags;
+    if (admin_learn_shape(admin, &self->shape) && may_follow(admin, &self->shape)) {
+        sigaction(SIGINT, &action, NULL);
+        sigaction(SIGTERM, &action, NULL);
+        status = open_tape(self, path);
+        if (status == WIRE_EXIT_OK) {
+            wire_say("following cluster %016" PRIx64 " into '%s'", self->shape.map.cluster, path);
+            status = run(self);
+        }
+        const int of_closing = tape_close(&self->tape);
+        status = status == WIRE_EXIT_OK ? of_closing : status;
+    }
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
+        feed_close(&self->feeds[i]);
+    wire_shape_free(&self->shape);
+    free(self);
+    return status;
+}

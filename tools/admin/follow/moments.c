@@ -1,0 +1,368 @@
+#include "tools/admin/follow/moments.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "actors/os/small_file.h"
+#include "tools/admin/backup/archive.h"
+#include "wire/cli/say.h"
+#include "wire/kv/lifecycle.h"
+
+static const char HEAD[] = "follow";
+
+enum {
+    FORMAT = 1, /* of the whole directory */
+    HEAD_VALUES = 6,
+    RECORD_VALUES = 10,
+    COVER_MS = 10000, /* a moment stands for so long at least, which allows for an election */
+    NUMBER_DIGITS = 8,
+};
+
+#define TIME_MS_MAX (UINT64_C(1) << 48)
+
+char *moments_name(uint64_t number, const char *kind, char name[MOMENTS_NAME_BYTES])
+{
+    (void)snprintf(name, MOMENTS_NAME_BYTES, "%0*" PRIu64 "-%s", NUMBER_DIGITS, number, kind);
+    return name;
+}
+
+char *moments_full_path(const char *path, uint64_t number, char full[PATH_MAX])
+{
+    char name[MOMENTS_NAME_BYTES];
+    (void)snprintf(full, PATH_MAX, "%s/%s", path, moments_name(number, "full", name));
+    return full;
+}
+
+void moments_open_piece(const struct moments *self, uint64_t number, const char *kind,
+                        struct piece *piece)
+{
+    char name[MOMENTS_NAME_BYTES];
+    piece_open(piece, self->path, moments_name(number, kind, name), self->head.cluster);
+}
+
+static bool has_file(const char *path, const char *name)
+{
+    char file[PATH_MAX];
+    return snprintf(file, sizeof file, "%s/%s", path, name) < PATH_MAX && access(file, F_OK) == 0;
+}
+
+bool moments_are_in(const char *path)
+{
+    return has_file(path, HEAD);
+}
+
+/* --- the head --------------------------------------------------------------------------------- */
+
+static void write_numbers(const uint64_t *numbers, size_t count, struct wire_writer *out)
+{
+    for (size_t i = 0; i < count; i++)
+        wire_write_uint(out, numbers[i]);
+}
+
+static struct moment_quiet read_quiet(struct wire_reader *in)
+{
+    const uint64_t id = wire_read_uint(in, UINT64_MAX);
+    return (struct moment_quiet){id, wire_read_uint(in, TIME_MS_MAX)};
+}
+
+int moments_write_head(const char *path, const struct moments_head *head)
+{
+    const uint64_t values[HEAD_VALUES] = {FORMAT,    head->cluster,  head->began_ms,
+                                          head->run, head->quiet.id, head->quiet.time_ms};
+    struct wire_writer out = {0};
+    wire_write_array(&out, HEAD_VALUES);
+    write_numbers(values, HEAD_VALUES, &out);
+    const int error = small_file_write(path, HEAD, wire_writer_span(&out));
+    wire_writer_free(&out);
+    if (error != 0)
+        wire_say("'%s/%s' cannot be written: %s", path, HEAD, strerror(error));
+    return error == 0 ? WIRE_EXIT_OK : WIRE_EXIT_STORAGE;
+}
+
+static enum wire_error read_head(const char *path, struct moments_head *head)
+{
+    struct wire_writer bytes = {0};
+    enum wire_error error = small_file_read(path, HEAD, &bytes);
+    struct wire_reader in = wire_reader_of(wire_writer_span(&bytes));
+    wire_read_array_of(&in, HEAD_VALUES);
+    const bool is_known = wire_read_uint(&in, FORMAT) == FORMAT;
+    head->cluster = wire_read_uint(&in, UINT64_MAX);
+    head->began_ms = wire_read_uint(&in, TIME_MS_MAX);
+    head->run = wire_read_uint(&in, UINT64_MAX);
+    head->quiet = read_quiet(&in);
+    if (error == WIRE_OK && (!is_known || wire_read_end(&in) != WIRE_OK))
+        error = WIRE_MALFORMED;
+    if (error != WIRE_OK)
+        wire_say("'%s/%s' cannot be read: %s", path, HEAD, small_file_problem(error));
+    wire_writer_free(&bytes);
+    return error;
+}
+
+/* --- records ---------------------------------------------------------------------------------- */
+
+int moments_write_record(struct piece *piece, const struct moment_record *record)
+{
+    const struct moment *moment = &record->moment;
+    const uint64_t values[] = {
+        moment->id,          moment->time_ms,  moment->every_ms,      moment->run,
+        moment->log_bytes,   record->quiet.id, record->quiet.time_ms, record->has_tags,
+        record->founded_tags};
+    struct wire_writer out = {0};
+    wire_write_array(&out, RECORD_VALUES);
+    write_numbers(values, RECORD_VALUES - 1, &out);
+    wire_write_array(&out, record->partition_count);
+    for (uint32_t i = 0; i < record->partition_count; i++) {
+        const struct moment_part *part = &record->parts[i];
+        wire_write_array(&out, 3);
+        write_numbers((const uint64_t[]){part->slot, part->incarnation, part->partitions}, 3, &out);
+    }
+    const int status = piece_append(piece, wire_writer_span(&out));
+    wire_writer_free(&out);
+    return status;
+}
+
+static bool next_record(struct piece *piece, struct moment_record *record)
+{
+    struct moment *moment = &record->moment;
+    struct span bytes;
+    *moment = (struct moment){.offset = piece->size};
+    if (!piece_next(piece, &bytes))
+        return false;
+    struct wire_reader in = wire_reader_of(bytes);
+    wire_read_array_of(&in, RECORD_VALUES);
+    moment->id = wire_read_uint(&in, UINT64_MAX);
+    moment->until_ms = moment->time_ms = wire_read_uint(&in, TIME_MS_MAX);
+    moment->every_ms = wire_read_uint(&in, TIME_MS_MAX);
+    moment->run = wire_read_uint(&in, UINT64_MAX);
+    moment->log_bytes = wire_read_uint(&in, UINT64_MAX);
+    record->quiet = read_quiet(&in);
+    record->has_tags = wire_read_uint(&in, 1) != 0;
+    record->founded_tags = wire_read_uint(&in, 1) != 0;
+    record->partition_count = wire_read_array(&in);
+    in.bad |= record->partition_count == 0 || record->partition_count > WIRE_PARTITION_COUNT_MAX;
+    for (uint32_t i = 0; i < record->partition_count && !in.bad; i++) {
+        wire_read_array_of(&in, 3);
+        record->parts[i].slot = wire_read_uint(&in, UINT64_MAX / 2);
+        record->parts[i].incarnation = (wire_incarnation)wire_read_uint(&in, WIRE_INCARNATION_MAX);
+        record->parts[i].partitions = (uint32_t)wire_read_uint(&in, WIRE_PARTITION_COUNT_MAX);
+    }
+    if (wire_read_end(&in) != WIRE_OK)
+        piece->state = PIECE_DAMAGED;
+    return piece->state == PIECE_GOES_ON;
+}
+
+int moments_read_record(const struct moments *self, const struct moment *moment,
+                        struct moment_record *record)
+{
+    struct piece piece;
+    *record = (struct moment_record){0};
+    moments_open_piece(self, moment->number, "moments", &piece);
+    piece_seek(&piece, moment->offset);
+    const bool is_read = next_record(&piece, record);
+    if (!is_read)
+        piece_blame(&piece);
+    piece_close(&piece);
+    record->moment = *moment;
+    return is_read ? WIRE_EXIT_OK : WIRE_EXIT_STORAGE;
+}
+
+int moments_write_slots(struct piece *log, const struct moments_slots *slots)
+{
+    struct wire_writer out = {0};
+    write_numbers((const uint64_t[]){slots->partition, slots->incarnation}, 2, &out);
+    wire_write_raw(&out, slots->entries);
+    const int status = piece_append(log, wire_writer_span(&out));
+    wire_writer_free(&out);
+    return status;
+}
+
+bool moments_next_slots(struct piece *log, struct moments_slots *slots)
+{
+    struct span bytes;
+    if (!piece_next(log, &bytes))
+        return false;
+    struct wire_reader in = wire_reader_of(bytes);
+    slots->partition = (uint32_t)wire_read_uint(&in, WIRE_PARTITION_COUNT_MAX - 1);
+    slots->incarnation = (wire_incarnation)wire_read_uint(&in, WIRE_INCARNATION_MAX);
+    slots->entries = span_of(in.at, (size_t)(in.end - in.at));
+    if (in.bad)
+        log->state = PIECE_DAMAGED;
+    return !in.bad;
+}
+
+/* --- the whole directory ---------------------------------------------------------------------- */
+
+/* Makes room for one more item in an array that grows by powers of two. */
+static void *grow(void *array, size_t count, size_t item_bytes)
+{
+    return (count & (count - 1)) == 0 ? wire_realloc(array, (2 * count + 1) * item_bytes) : array;
+}
+
+static void extend_last(struct moments *self, struct moment_quiet quiet)
+{
+    struct moment *last = self->count == 0 ? NULL : &self->list[self->count - 1];
+    if (last != NULL && last->id == quiet.id && last->until_ms < quiet.time_ms)
+        last->until_ms = quiet.time_ms;
+}
+
+static void read_list(struct moments *self, uint64_t number)
+{
+    struct moment_record record;
+    struct piece piece;
+    moments_open_piece(self, number, "moments", &piece);
+    while (next_record(&piece, &record)) {
+        extend_last(self, record.quiet);
+        record.moment.number = number;
+        record.moment.first_slot = record.parts[0].slot;
+        self->list = grow(self->list, self->count, sizeof *self->list);
+        self->list[self->count++] = record.moment;
+    }
+    piece_close(&piece);
+    self->is_open = number == self->newest && piece.state == PIECE_CUT;
+    if (piece.state == PIECE_SEALED || self->is_open)
+        return;
+    piece_blame(&piece);
+    self->has_damage = true;
+}
+
+/* One without a manifest is under way, or was interrupted. */
+static void read_full(struct moments *self, uint64_t number)
+{
+    char path[PATH_MAX];
+    struct archive_place place;
+    if (!has_file(moments_full_path(self->path, number, path), "manifest") ||
+        has_file(path, "partition-unfinished"))
+        return;
+    struct archive *archive = wire_calloc(1, sizeof *archive);
+    if (archive_open(path, &place, archive) == WIRE_EXIT_OK) {
+        archive_close(&place);
+        self->head.cluster = self->head.cluster == 0 ? archive->cluster : self->head.cluster;
+        self->fulls = grow(self->fulls, self->full_count, sizeof *self->fulls);
+        self->fulls[self->full_count++] =
+            (struct moments_full){number, archive->parts[0].slot, archive->time_s};
+    } else {
+        self->has_damage = true;
+    }
+    free(archive);
+}
+
+/* The files of moments are made last and removed first, so they say which numbers count. */
+static int find_numbers(struct moments *self)
+{
+    DIR *directory = opendir(self->path);
+    if (directory == NULL) {
+        wire_say("'%s' cannot be read: %s", self->path, strerror(errno));
+        return WIRE_EXIT_STORAGE;
+    }
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        const uint64_t number = strtoull(entry->d_name, NULL, 10);
+        if (number == 0 || strspn(entry->d_name, "0123456789") != NUMBER_DIGITS ||
+            strcmp(entry->d_name + NUMBER_DIGITS, "-moments") != 0)
+            continue;
+        self->oldest = self->oldest == 0 || number < self->oldest ? number : self->oldest;
+        self->newest = number > self->newest ? number : self->newest;
+    }
+    closedir(directory);
+    return WIRE_EXIT_OK;
+}
+
+/* The full backups also name the cluster, so a damaged head costs no moment. */
+int moments_read(struct moments *self, const char *path)
+{
+    *self = (struct moments){.path = path};
+    const enum wire_error error = read_head(path, &self->head);
+    if (error != WIRE_OK)
+        self->head = (struct moments_head){0};
+    self->has_damage = error != WIRE_OK;
+    if ((error != WIRE_OK && error != WIRE_DAMAGED) || find_numbers(self) != WIRE_EXIT_OK)
+        return WIRE_EXIT_STORAGE;
+    for (uint64_t number = self->oldest; number != 0 && number <= self->newest; number++)
+        read_full(self, number);
+    if (self->head.cluster == 0)
+        return WIRE_EXIT_STORAGE;
+    for (uint64_t number = self->oldest; number != 0 && number <= self->newest; number++)
+        read_list(self, number);
+    extend_last(self, self->head.quiet);
+    return WIRE_EXIT_OK;
+}
+
+void moments_free(struct moments *self)
+{
+    free(self->list);
+    free(self->fulls);
+    *self = (struct moments){0};
+}
+
+/* --- the list --------------------------------------------------------------------------------- */
+
+const struct moments_full *moments_full_for(const struct moments *self, const struct moment *moment,
+                                            uint64_t below)
+{
+    for (size_t i = self->full_count; i > 0 && self->fulls[i - 1].number >= moment->run; i--) {
+        const struct moments_full *full = &self->fulls[i - 1];
+        if (full->number < below && full->number <= moment->number &&
+            full->first_slot <= moment->first_slot)
+            return full;
+    }
+    return NULL;
+}
+
+void moments_keep_restorable(struct moments *self)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        if (moments_full_for(self, &self->list[i], UINT64_MAX) != NULL)
+            self->list[kept++] = self->list[i];
+    }
+    self->count = kept;
+}
+
+bool moment_covers(const struct moment *moment, uint64_t time_ms)
+{
+    const uint64_t cover_ms = 2 * moment->every_ms > COVER_MS ? 2 * moment->every_ms : COVER_MS;
+    return time_ms >= moment->time_ms && time_ms <= moment->until_ms + cover_ms;
+}
+
+static bool is_last_up_to(const struct moments *self, size_t index, uint64_t time_ms)
+{
+    const struct moment *moment = &self->list[index];
+    return moment_covers(moment, time_ms) &&
+           (index + 1 == self->count || moment[1].time_ms > time_ms ||
+            moment[1].time_ms <= moment->until_ms);
+}
+
+struct moments_choice moments_choose(const struct moments *self, uint64_t time_ms)
+{
+    const struct moment *first = NULL, *last = NULL, *before = NULL, *after = NULL;
+    for (size_t i = 0; i < self->count; i++) {
+        const struct moment *moment = &self->list[i];
+        if (moment->time_ms == time_ms)
+            return (struct moments_choice){.found = moment};
+        if (is_last_up_to(self, i, time_ms)) {
+            first = first == NULL ? moment : first;
+            last = moment;
+        }
+        if (moment->time_ms < time_ms && (before == NULL || moment->until_ms > before->until_ms))
+            before = moment;
+        if (moment->time_ms > time_ms && (after == NULL || moment->time_ms < after->time_ms))
+            after = moment;
+    }
+    if (first != last)
+        return (struct moments_choice){.one = first, .other = last, .is_ambiguous = true};
+    return (struct moments_choice){.found = first, .one = before, .other = after};
+}
+
+uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms)
+{
+    uint64_t covered_ms = 0, needed = self->oldest;
+    for (size_t i = self->count; i > 0 && covered_ms < keep_ms; i--) {
+        const struct moment *moment = &self->list[i - 1];
+        const bool adjoins = i < self->count && moment_covers(moment, moment[1].time_ms);
+        covered_ms += (adjoins ? moment[1].time_ms : moment->until_ms) - moment->time_ms;
+        needed = moments_full_for(self, moment, UINT64_MAX)->number;
+    }
+    return needed;
+}

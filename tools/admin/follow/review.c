@@ -1,0 +1,148 @@
+#include "tools/admin/follow/review.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "tools/admin/follow/moments.h"
+#include "tools/admin/follow/when.h"
+#include "tools/admin/replay/start.h"
+#include "wire/cli/json.h"
+#include "wire/cli/say.h"
+
+static bool is_sound_full(const struct moments *moments, uint64_t number)
+{
+    char path[PATH_MAX];
+    struct archive *archive = wire_calloc(1, sizeof *archive);
+    struct archive_place place;
+    bool is_sound = archive_open(moments_full_path(moments->path, number, path), &place, archive) ==
+                    WIRE_EXIT_OK;
+    if (is_sound) {
+        is_sound = archive_check(&place, archive) == WIRE_EXIT_OK &&
+                   start_check(&place, archive) == WIRE_EXIT_OK;
+        archive_close(&place);
+    }
+    free(archive);
+    return is_sound;
+}
+
+static void drop_damaged_fulls(struct moments *moments)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < moments->full_count; i++) {
+        if (is_sound_full(moments, moments->fulls[i].number))
+            moments->fulls[kept++] = moments->fulls[i];
+    }
+    moments->has_damage |= kept < moments->full_count;
+    moments->full_count = kept;
+}
+
+static void read_log(const struct moments *moments, uint64_t number, struct piece *log)
+{
+    struct moments_slots slots;
+    wire_say_fleeting("log %" PRIu64 " of %" PRIu64, number, moments->newest);
+    moments_open_piece(moments, number, "log", log);
+    while (moments_next_slots(log, &slots))
+        continue;
+    piece_close(log);
+}
+
+/* Keeps the moments that a sound full backup and sound logs lead to. The newest log may end anyhow
+ * behind its last moment. */
+static void drop_damaged_moments(struct moments *moments)
+{
+    uint64_t broken = 0; /* the last log so far that is not whole */
+    size_t next = 0, kept = 0;
+    for (uint64_t number = moments->oldest; number != 0 && number <= moments->newest; number++) {
+        struct piece log;
+        bool lacks_bytes = false;
+        read_log(moments, number, &log);
+        for (; next < moments->count && moments->list[next].number == number; next++) {
+            const struct moment *moment = &moments->list[next];
+            const struct moments_full *full = moments_full_for(moments, moment, UINT64_MAX);
+            lacks_bytes = moment->log_bytes > log.size;
+            if (full != NULL && full->number > broken && !lacks_bytes)
+                moments->list[kept++] = *moment;
+        }
+        if (log.state == PIECE_SEALED || (number == moments->newest && !lacks_bytes))
+            continue;
+        piece_blame(&log);
+        moments->has_damage = true;
+        broken = number;
+    }
+    moments->count = kept;
+}
+
+static void print_span(const struct admin *admin, const struct moment *first,
+                       const struct moment *last, struct json *json)
+{
+    char from[WHEN_BYTES], to[WHEN_BYTES];
+    json_open(json, '{');
+    json_number_member(json, "from_ms", first->time_ms);
+    json_number_member(json, "to_ms", last->until_ms);
+    json_number_member(json, "moments", (uint64_t)(last - first) + 1);
+    json_close(json, '}');
+    if (!admin->json)
+        printf("  from %s to %s: %td moment%s\n", when_text(first->time_ms, from),
+               when_text(last->until_ms, to), last - first + 1, first == last ? "" : "s");
+}
+
+static void print(const struct admin *admin, const struct moments *moments)
+{
+    struct wire_writer out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, '{');
+    json_text_member(&json, "directory", moments->path);
+    json_hex_member(&json, "cluster", true, moments->head.cluster);
+    json_number_member(&json, "full_backups", moments->full_count);
+    json_bool_member(&json, "is_damaged", moments->has_damage);
+    json_bool_member(&json, "is_open", moments->is_open);
+    json_open_member(&json, "times", '[');
+    if (!admin->json)
+        printf("checked %s: it follows cluster %016" PRIx64 "%s, and can restore %s\n",
+               moments->path, moments->head.cluster, moments->has_damage ? ", is DAMAGED" : "",
+               moments->count == 0 ? "no moment" : "these times:");
+    for (size_t first = 0, i = 0; i < moments->count; i++) {
+        const struct moment *moment = &moments->list[i];
+        if (i + 1 < moments->count && moment[1].time_ms > moment->until_ms &&
+            moment_covers(moment, moment[1].time_ms))
+            continue;
+        print_span(admin, &moments->list[first], moment, &json);
+        first = i + 1;
+    }
+    json_close(&json, ']');
+    json_close(&json, '}');
+    if (admin->json)
+        admin_print_line(&out);
+    else if (moments->is_open)
+        printf("Its last file is open: the backup still runs, was killed, or was copied "
+               "meanwhile.\n");
+    wire_writer_free(&out);
+}
+
+static bool has_sound_access(const struct moments *moments)
+{
+    const struct archive_place place = {.path = moments->path, .directory = -1};
+    struct archive *archive = wire_calloc(1, sizeof *archive);
+    archive->cluster = moments->head.cluster;
+    archive->has_access = archive_has_access(&place);
+    const bool is_sound = archive_check(&place, archive) == WIRE_EXIT_OK;
+    free(archive);
+    return is_sound;
+}
+
+int review_moments(const struct admin *admin, const char *path)
+{
+    struct moments moments;
+    int status = moments_read(&moments, path);
+    if (status == WIRE_EXIT_OK) {
+        moments.has_damage |= !has_sound_access(&moments);
+        drop_damaged_fulls(&moments);
+        drop_damaged_moments(&moments);
+        print(admin, &moments);
+        status = moments.has_damage   ? WIRE_EXIT_STORAGE
+                 : moments.count == 0 ? WIRE_EXIT_FAILED
+                                      : WIRE_EXIT_OK;
+    }
+    moments_free(&moments);
+    return status;
+}

@@ -1,0 +1,299 @@
+#include "tools/admin/follow/when.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "client/net/clock.h"
+
+enum {
+    MINUTE_S = 60,
+    HOUR_S = 3600,
+    DAY_S = 86400,
+    NUMBER_DIGITS_MAX = 10,
+};
+
+#define SPAN_MS_MAX (UINT64_C(1000) * DAY_S * 365 * 100)
+
+static const char ANY[] = "a time such as '2027-01-04 14:04', '14:04:30 UTC', 'yesterday 23:00' or "
+                          "'10m ago'";
+
+/* --- words and numbers: each function passes what it has read ---------------------------------- */
+
+static void skip_blanks(const char **at)
+{
+    *at += strspn(*at, " ");
+}
+
+static bool take_char(const char **at, char wanted)
+{
+    const bool is_there = tolower((unsigned char)**at) == wanted;
+    *at += is_there;
+    return is_there;
+}
+
+/* Takes a whole word in any letter case, and the blanks around it. */
+static bool take_word(const char **at, const char *word)
+{
+    const char *begin = *at + strspn(*at, " ");
+    const size_t size = strlen(word);
+    if (strncasecmp(begin, word, size) != 0 || isalpha((unsigned char)begin[size]))
+        return false;
+    *at = begin + size;
+    skip_blanks(at);
+    return true;
+}
+
+/* Returns how many digits it has read. */
+static int take_digits(const char **at, int most, uint64_t *number)
+{
+    int count = 0;
+    for (*number = 0; count < most && isdigit((unsigned char)**at); count++)
+        *number = *number * 10 + (uint64_t)(*(*at)++ - '0');
+    return count;
+}
+
+static bool take_field(const char **at, int digits, int most, int *field)
+{
+    uint64_t number;
+    const bool fits = take_digits(at, digits, &number) == digits && number <= (uint64_t)most;
+    *field = (int)number;
+    return fits;
+}
+
+/* Returns the milliseconds of a fraction such as ".25", or 0. It drops finer digits. */
+static uint64_t take_fraction(const char **at)
+{
+    uint64_t ms = 0;
+    if (**at != '.' || !isdigit((unsigned char)(*at)[1]))
+        return 0;
+    ++*at;
+    for (int count = take_digits(at, 3, &ms); count < 3; count++)
+        ms *= 10;
+    *at += strspn(*at, "0123456789");
+    return ms;
+}
+
+/* --- lengths of time -------------------------------------------------------------------------- */
+
+/* Returns its milliseconds, or 0. */
+static uint64_t take_unit(const char **at)
+{
+    static const struct {
+        const char *words[5];
+        uint64_t seconds;
+    } units[] = {
+        {{"s", "sec", "secs", "second", "seconds"}, 1},
+        {{"m", "min", "mins", "minute", "minutes"}, MINUTE_S},
+        {{"h", "hr", "hrs", "hour", "hours"}, HOUR_S},
+        {{"d", "day", "days"}, DAY_S},
+        {{"w", "week", "weeks"}, (uint64_t)7 * DAY_S},
+    };
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        for (size_t k = 0; k < 5 && units[i].words[k] != NULL; k++) {
+            if (take_word(at, units[i].words[k]))
+                return units[i].seconds * 1000;
+        }
+    }
+    return take_word(at, "ms") ? 1 : 0;
+}
+
+static bool take_span(const char **at, uint64_t *span_ms)
+{
+    uint64_t number;
+    *span_ms = 0;
+    while (take_digits(at, NUMBER_DIGITS_MAX - 1, &number) > 0) {
+        const uint64_t thousandths = take_fraction(at), unit_ms = take_unit(at);
+        *span_ms += number * unit_ms + thousandths * unit_ms / 1000;
+        if (unit_ms == 0 || *span_ms > SPAN_MS_MAX)
+            return false;
+    }
+    return *span_ms > 0;
+}
+
+bool when_parse_span(const char *text, uint64_t *span_ms)
+{
+    return take_span(&text, span_ms) && *text == '\0';
+}
+
+/* --- dates ------------------------------------------------------------------------------------ */
+
+struct date {
+    struct tm fields;
+    uint64_t ms;
+    int days_back; /* from today; below 0: the fields have the day */
+    bool has_zone;
+    int offset_s; /* of that zone, east of UTC */
+};
+
+static bool take_day(const char **at, struct date *date)
+{
+    struct tm *fields = &date->fields;
+    if (strspn(*at, "0123456789") != 4) {
+        date->days_back = take_word(at, "yesterday");
+        if (date->days_back == 0)
+            take_word(at, "today");
+        return true;
+    }
+    date->days_back = -1;
+    const bool fits = take_field(at, 4, 9999, &fields->tm_year) && take_char(at, '-') &&
+                      take_field(at, 2, 12, &fields->tm_mon) && take_char(at, '-') &&
+                      take_field(at, 2, 31, &fields->tm_mday);
+    fields->tm_year -= 1900;
+    fields->tm_mon -= 1;
+    if (!take_char(at, 't'))
+        skip_blanks(at);
+    return fits;
+}
+
+static const char *take_time_of_day(const char **at, struct date *date)
+{
+    struct tm *fields = &date->fields;
+    uint64_t hour;
+    const int digits = take_digits(at, 2, &hour);
+    if (digits == 0 || hour > 23 || !take_char(at, ':') || !take_field(at, 2, 59, &fields->tm_min))
+        return ANY;
+    if (take_char(at, ':')) {
+        if (!take_field(at, 2, 59, &fields->tm_sec))
+            return ANY;
+        date->ms = take_fraction(at);
+    }
+    const bool is_pm = take_word(at, "pm"), is_of_twelve = is_pm || take_word(at, "am");
+    if (is_of_twelve && (hour == 0 || hour > 12))
+        return "an hour from 1 to 12 before am or pm";
+    if (!is_of_twelve && digits == 1 && hour != 0)
+        return "an hour of two digits, or am or pm";
+    fields->tm_hour = (int)(is_of_twelve ? hour % 12 + (is_pm ? 12 : 0) : hour);
+    return NULL;
+}
+
+static bool take_zone(const char **at, struct date *date)
+{
+    int hours = 0, minutes = 0;
+    skip_blanks(at);
+    date->has_zone = **at != '\0';
+    if (!date->has_zone || take_word(at, "z") || take_word(at, "utc") || take_word(at, "gmt"))
+        return true;
+    const int sign = take_char(at, '-') ? -1 : take_char(at, '+');
+    if (sign == 0 || !take_field(at, 2, 14, &hours))
+        return false;
+    if ((take_char(at, ':') || isdigit((unsigned char)**at)) && !take_field(at, 2, 59, &minutes))
+        return false;
+    date->offset_s = sign * (hours * HOUR_S + minutes * MINUTE_S);
+    skip_blanks(at);
+    return true;
+}
+
+/* Returns the date's fields at that time. */
+static struct tm fields_at(const struct date *date, time_t time_s)
+{
+    struct tm fields = {0};
+    const time_t shifted_s = time_s + date->offset_s;
+    if (date->has_zone)
+        gmtime_r(&shifted_s, &fields);
+    else
+        localtime_r(&time_s, &fields);
+    return fields;
+}
+
+static void fill_in_day(struct date *date, time_t now_s)
+{
+    struct tm day = fields_at(date, now_s);
+    day.tm_mday -= date->days_back;
+    (void)timegm(&day); /* it carries into the month and the year */
+    date->fields.tm_year = day.tm_year;
+    date->fields.tm_mon = day.tm_mon;
+    date->fields.tm_mday = day.tm_mday;
+}
+
+static bool shows(const struct date *date, time_t time_s)
+{
+    const struct tm found = fields_at(date, time_s), *wanted = &date->fields;
+    return found.tm_year == wanted->tm_year && found.tm_mon == wanted->tm_mon &&
+           found.tm_mday == wanted->tm_mday && found.tm_hour == wanted->tm_hour &&
+           found.tm_min == wanted->tm_min;
+}
+
+/* Where the zone's offset changes, its clocks skip some times, or show them twice. */
+static const char *resolve(const struct date *date, uint64_t *time_ms)
+{
+    struct tm copy = date->fields;
+    const time_t in_utc_s = timegm(&copy);
+    const time_t one = in_utc_s - date->offset_s - fields_at(date, in_utc_s - DAY_S).tm_gmtoff;
+    const time_t other = in_utc_s - date->offset_s - fields_at(date, in_utc_s + DAY_S).tm_gmtoff;
+    if (one != other && shows(date, one) && shows(date, other))
+        return "an offset such as +02:00 behind it, since the clocks showed that time twice";
+    const time_t time_s = shows(date, one) ? one : other;
+    if (!shows(date, time_s) || time_s <= 0)
+        return "a time that the clocks have shown";
+    *time_ms = (uint64_t)time_s * 1000 + date->ms;
+    return NULL;
+}
+
+static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms)
+{
+    struct date date = {0};
+    if (strchr(at, '/') != NULL)
+        return "the year first, as in '2027-01-04 14:04'";
+    if (!take_day(&at, &date))
+        return ANY;
+    if (*at == '\0' && date.days_back != 0)
+        return "a time of day behind it, such as 14:04";
+    const char *problem = take_time_of_day(&at, &date);
+    if (problem != NULL)
+        return problem;
+    if (!take_zone(&at, &date) || *at != '\0')
+        return "no zone behind the time, or UTC, or an offset such as +02:00";
+    tzset();
+    if (date.days_back >= 0)
+        fill_in_day(&date, (time_t)(now_ms / 1000));
+    return resolve(&date, time_ms);
+}
+
+const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
+{
+    skip_blanks(&text);
+    const char *at = text, *problem = NULL;
+    uint64_t number;
+    if (take_word(&at, "now")) {
+        *time_ms = now_ms;
+    } else if (take_char(&at, '@') && take_digits(&at, NUMBER_DIGITS_MAX, &number) > 0) {
+        *time_ms = number * 1000 + take_fraction(&at);
+    } else if (take_span(&at, &number) && take_word(&at, "ago") && number < now_ms) {
+        *time_ms = now_ms - number;
+    } else {
+        problem = parse_date(text, now_ms, time_ms);
+        at = "";
+    }
+    if (problem == NULL && (*at != '\0' || *time_ms == 0))
+        return ANY;
+    if (problem == NULL && *time_ms > now_ms)
+        return "a time that has passed by this host's clock; mind the day and the zone";
+    return problem;
+}
+
+char *when_text(uint64_t time_ms, char text[WHEN_BYTES])
+{
+    const time_t time_s = (time_t)(time_ms / 1000);
+    struct tm fields = {0};
+    gmtime_r(&time_s, &fields);
+    const size_t size = strftime(text, WHEN_BYTES, "%Y-%m-%d %H:%M:%S", &fields);
+    if (time_ms % 1000 == 0)
+        (void)snprintf(text + size, WHEN_BYTES - size, " UTC");
+    else
+        (void)snprintf(text + size, WHEN_BYTES - size, ".%03u UTC", (unsigned)(time_ms % 1000));
+    return text;
+}
+
+uint64_t when_now_ms(void)
+{
+    return (uint64_t)(client_date() / WIRE_MS);
+}
+
+uint64_t when_age_ms(uint64_t time_ms)
+{
+    const uint64_t now_ms = when_now_ms();
+    return now_ms > time_ms ? now_ms - time_ms : 0;
+}
