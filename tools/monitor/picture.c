@@ -486,6 +486,18 @@ static void find_unseen(struct picture *self, const struct picture_plan *plan)
 
 /* --- lifetime ------------------------------------------------------------------------------ */
 
+/* Each server knows it as of the backup's last question. */
+static void find_backup_lag(struct picture *self)
+{
+    for (size_t g = 0; g < self->group_count; g++) {
+        for (size_t r = 0; r < self->groups[g].replica_count; r++) {
+            struct picture_number lag = picture_figure(&self->groups[g].replicas[r], "acceptor.followed_lag_ms");
+            if (lag.known && (!self->backup_lag_ms.known || lag.value < self->backup_lag_ms.value))
+                self->backup_lag_ms = lag;
+        }
+    }
+}
+
 /* The host that made the backup has another clock, which may be ahead. */
 static void find_backup(struct picture *self, uint64_t now_s)
 {
@@ -534,6 +546,7 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     }
     find_unseen(self, plan);
     find_backup(self, plan->time_s);
+    find_backup_lag(self);
     trouble_find(self);
     return self;
 }

@@ -133,6 +133,7 @@ struct picture {
     bool has_activity;                 /* the nodes were asked what clients do */
     bool notes_backups;                /* the managers can tell when the last complete one was made */
     struct picture_number backup_age_s; /* how long ago that was; unknown: they know of none */
+    struct picture_number backup_lag_ms; /* the age of a following backup's newest moment; unknown: none follows */
     size_t partition_count;            /* groups of servers */
     unsigned replica_count;            /* seats in use, of all groups */
     unsigned up_count;                 /* replicas that are UP, likewise */

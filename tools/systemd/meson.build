@@ -7,7 +7,7 @@ unit_places = {
   'node': fs.read('node.in').strip(),
 }
 foreach name : ['madkv-server@.service', 'madkv-manager@.service', 'madkv-monitor.service', 'madkv-redis.service',
-                'madkv-backup.service', 'madkv-backup.timer'] + (has_http ? ['madkv-http.service'] : [])
+                'madkv-backup.service', 'madkv-backup.timer', 'madkv-follow.service'] + (has_http ? ['madkv-http.service'] : [])
   configure_file(input: name + '.in', output: name, configuration: unit_places,
                  install_dir: get_option('prefix') / 'lib/systemd/system')
 endforeach

@@ -129,6 +129,15 @@ groups:
           summary: "the managers know of no complete backup: enable madkv-backup.timer on one host"
           runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_old"
 
+      # For `backup --follow`. Servers that restart forget a backup that has died, hence the second half.
+      - alert: MadkvBackupLags
+        expr: madkv_backup_lag_seconds > 120 or (max_over_time(madkv_backup_lag_seconds[1d]) unless madkv_backup_lag_seconds)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the latest changes cannot be restored: read the log of madkv-follow.service"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_lags"
+
       - alert: MadkvReplicaSlow
         expr: madkv_notice{notice="slow"} == 1
         for: 5m

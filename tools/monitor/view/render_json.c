@@ -129,6 +129,8 @@ void render_json(const struct picture *picture, struct wire_writer *out)
     json_close(&json, ']');
     if (picture->notes_backups)
         json_known_member(&json, "backup_age_s", picture->backup_age_s.known, picture->backup_age_s.value);
+    if (picture->backup_lag_ms.known)
+        json_number_member(&json, "backup_lag_ms", picture->backup_lag_ms.value);
     if (picture->engine_count > 0)
         write_engines(&json, picture);
     if (picture->has_activity)

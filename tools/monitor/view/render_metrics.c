@@ -422,6 +422,9 @@ void render_metrics(const struct picture *picture, struct wire_writer *out)
     add_head(out, "madkv_backup_age_seconds", "gauge", "Age of the last complete backup; no sample without one.");
     if (picture->backup_age_s.known)
         add_sample(out, "madkv_backup_age_seconds", "", (double)picture->backup_age_s.value);
+    add_head(out, "madkv_backup_lag_seconds", "gauge", "Age of the newest moment of a backup that follows; no sample without one.");
+    if (picture->backup_lag_ms.known)
+        add_sample(out, "madkv_backup_lag_seconds", "", (double)picture->backup_lag_ms.value / 1000);
     add_groups(picture, out);
     add_replicas(picture, out);
     add_latencies(picture, out);

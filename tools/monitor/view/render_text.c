@@ -342,6 +342,9 @@ static void add_backup(struct page *page, const struct picture *picture)
                           words_age(age, picture->backup_age_s.value * 1000));
     else if (picture->notes_backups)
         wire_write_format(page->out, "the managers know of no complete backup\n");
+    if (picture->backup_lag_ms.known)
+        wire_write_format(page->out, "the backup that follows the cluster lags by %s\n",
+                          words_age(age, picture->backup_lag_ms.value));
 }
 
 void render_text(const struct picture *picture, bool colour, const char *log_dir,
