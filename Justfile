@@ -247,6 +247,12 @@ bench-watchers seconds='2' runs='5' *rest:
     @tools/build rel
     @exec tools/bench/watchers "$@"
 
+# measure what a backup that follows the cluster costs writers, and how fast a restore replays its log
+[group('5 measure'), no-exit-message]
+bench-moments seconds='6' runs='5' *rest:
+    @tools/build rel
+    @exec tools/bench/moments "$@"
+
 # plot useful work against crowds of clients, beside etcd, into the manual (20 minutes; --trial: a short run into .build)
 [group('5 measure'), no-exit-message]
 bench-overload *args:

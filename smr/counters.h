@@ -111,7 +111,6 @@
     X(snapshots_denied)   /* questions of peers turned down: busy, or nothing new enough */        \
     X(scrubs)             /* all pairs of the base compared with its image */                      \
     X(scrubs_unfit)       /* of them, those that did not fit: the base was lost */                 \
-    X(indexes_unfit)      /* of them, those whose expiry index did not fit: it is built anew */    \
     X(scrubs_given_up)    /* comparisons given up for a peer or for want of room */                \
     /* counted by the checkpointer */                                                              \
     X(fetches)            /* snapshots begun to be fetched */                                      \

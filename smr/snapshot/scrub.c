@@ -133,7 +133,7 @@ static void read_index(struct smr_scrub *self, wire_time now)
     if (error == WIRE_OK && piece.more)
         return;
     if (error == WIRE_DAMAGED || (error == WIRE_OK && self->expiry_sum != 0)) {
-        self->counters->indexes_unfit++;
+        self->indexes_unfit++;
         base->ops->lose_expiries(base->self, self->machine.ops->expiry_of);
     }
     end(self, now, true);
@@ -203,6 +203,8 @@ void smr_scrub_figures(const struct smr_scrub *self, wire_time now, struct wire_
     wire_figure_number(out, "streamer.verifying", self->view != NULL || is_due);
     if (self->view != NULL)
         wire_figure_number(out, "streamer.verifying_pairs", self->sum.totals.pairs);
+    if (self->indexes_unfit != 0)
+        wire_figure_number(out, "streamer.indexes_unfit", self->indexes_unfit);
     if (self->verified != 0)
         wire_figure_number(out, "streamer.verified_ms",
                            (uint64_t)((now - self->verified) / WIRE_MS));

@@ -53,6 +53,7 @@ struct smr_scrub {
     bool is_at_index;              /* those are all, and they fit the image */
     uint64_t expiry_sum;           /* of their expiries, less that of the index's entries so far */
     uint64_t entry_ms;             /* the last entry's expiry; `sum` has its key */
+    uint64_t indexes_unfit;        /* comparisons in which the index did not fit */
     wire_time begun;               /* when */
     wire_time verified; /* when the last one that found no fault was begun; 0: none has */
     wire_time deadline; /* the next piece, or the next comparison; 0: the role was not woken yet */

@@ -150,3 +150,5 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
         reader.require_well()
         reader.follow("backups.md")
         reader.require_well()
+        reader.follow("moments.md")
+        wait_until("followed", lambda: "lags by" in reader.type("madkv-admin status"), TOOL_TIMEOUT_S)

@@ -471,7 +471,7 @@ MUTANTS = [
     ("comparison that keeps pages where there is no room", "smr/snapshot/scrub.c",
      "    if (base->ops->view_is_dear(self->view))\n", "    if (false)\n", "unit-smr"),
     ("comparison of one piece taken for one of all pairs", "smr/snapshot/scrub.c",
-     "    if (!piece.more || ", "    if (true || "),
+     "    if (piece.more && ", "    if (false && "),
     ("view kept that leaves checkpoints no room", "smr/snapshot/streamer.c",
      "               self->base->ops->view_starves(self->view)) {", "               false) {", "unit-smr"),
     ("snapshot taken that the own log does not lead on from", "smr/keeper/learner_snapshot.c",
@@ -590,7 +590,8 @@ MUTANTS = [
     ("log on a full disk cut only when something is put", "smr/keeper/keeper.c",
      "    if (self->put_this_round || room_is_short(self) ||", "    if (self->put_this_round ||", "unit-smr"),
     ("newest slots go with the tail", "smr/keeper/slots.c", "entry->batch->size > left)", "left > 0)", "unit-smr"),
-    ("log that can store nothing keeps its tail", "smr/keeper/slots.c", " || must_give_up_tail(self, now))", ")", "unit-smr"),
+    ("log that can store nothing keeps its tail", "smr/keeper/slots.c", "bytes || must_give_up_tail(self, now))", "bytes)", "unit-smr"),
+    ("backup gets slots of another history", "smr/keeper/follow.c", " || differs(self, ask, out)", " || (false && differs(self, ask, out))", "unit-smr"),
     ("more changed than a checkpoint has room for", "smr/applier/applier_room.c",
      " &&\n           self->need > self->room - self->room / 4;", " && false;", "unit-smr"),
     # --- chains ---

@@ -244,7 +244,7 @@ TEST_LOOP(test_the_log_needs_the_right_admin_and_a_restore_the_right_write, WIRE
     if (right == R)
         stand_nothing(stand);
     else
-        stand_said(stand, "restores the prefix 'a\\x0a' from a backup");
+        stand_said(stand, "audit: a client at (unknown) restores the prefix 'a\\x0a'");
 }
 
 /* Its sender dies each time. The ration never refuses it, since the pauses are short. */

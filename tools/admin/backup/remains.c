@@ -120,7 +120,7 @@ int remains_add(struct remains *self, const char *path)
                                    .applied = report.applied};
     directory->written = directory->chosen;
     directory->cut = report.has_hard_state ? report.hard_state.cut : 0;
-    if (report.log_damaged > 0 && report.log_last > directory->chosen)
+    if ((report.log_damaged > 0 || !report.has_hard_state) && report.log_last > directory->chosen)
         directory->written = report.log_last;
     if (report.log.there && !report.log.whole)
         wreck_walk(path, "log", take_stranded, self);

@@ -64,7 +64,8 @@ static void stop(int number)
 
 /* --- the partitions --------------------------------------------------------------------------- */
 
-/* A partition that is not needed yet has a short log. Each full backup's own log gets all of it. */
+/* No full backup has a partition that is not needed yet. So the log behind each one gets all its
+ * slots again, and they are few. */
 static void note_holds(struct follower *self)
 {
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
@@ -79,7 +80,8 @@ static void connect_feeds(struct follower *self)
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
         struct tape_position *position = &self->tape.positions[i];
         const wire_incarnation incarnation = self->shape.lifecycles[i].incarnation;
-        const bool is_there = i < wire_map_partition_count(&self->shape.map);
+        const bool is_there = i < wire_map_partition_count(&self->shape.map) &&
+                              self->shape.lifecycles[i].stage != WIRE_STAGE_ABSENT;
         const bool is_new = position->next == 0 || position->incarnation != incarnation;
         if (!is_there || is_new) {
             feed_close(&self->feeds[i]);
@@ -164,8 +166,6 @@ static void note_restorable(struct follower *self, const struct moment *moment, 
     else if (moment->run != self->newest.run || !moment_covers(&self->newest, moment->time_ms))
         wire_warn("the time between %s and %s is missing; all from then on can be restored", from,
                   to);
-    if (self->newest.run == moment->run && self->full == 0 && self->full_at > at + self->full_again)
-        self->full_again = 0; /* the run has outlived its full backup */
     self->newest = *moment;
     self->newest_at = at;
 }
@@ -306,6 +306,7 @@ static void end_full(struct follower *self)
         note_fulls(self, &moments);
         self->full_at =
             self->full_slot == NO_FULL ? self->full_at : client_clock() + full_every(self);
+        self->full_again = self->full_slot == NO_FULL ? self->full_again : 0;
         self->may_extend = false;
         self->mark_at = self->prune_at = 0;
     } else {

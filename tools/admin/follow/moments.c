@@ -228,22 +228,25 @@ static void read_list(struct moments *self, uint64_t number)
     self->has_damage = true;
 }
 
-/* One without a manifest is under way, or was interrupted. */
+/* One that is under way, interrupted or in use is no damage. */
 static void read_full(struct moments *self, uint64_t number)
 {
     char path[PATH_MAX];
     struct archive_place place;
-    if (!has_file(moments_full_path(self->path, number, path), "manifest") ||
-        has_file(path, "partition-unfinished"))
+    if (!has_file(moments_full_path(self->path, number, path), "partition-0000") &&
+        !has_file(path, "manifest"))
+        return;
+    if (has_file(path, "partition-unfinished"))
         return;
     struct archive *archive = wire_calloc(1, sizeof *archive);
-    if (archive_open(path, &place, archive) == WIRE_EXIT_OK) {
+    const int status = archive_open(path, &place, archive);
+    if (status == WIRE_EXIT_OK) {
         archive_close(&place);
         self->head.cluster = self->head.cluster == 0 ? archive->cluster : self->head.cluster;
         self->fulls = grow(self->fulls, self->full_count, sizeof *self->fulls);
         self->fulls[self->full_count++] =
             (struct moments_full){number, archive->parts[0].slot, archive->time_s};
-    } else {
+    } else if (status == WIRE_EXIT_STORAGE || !has_file(path, "manifest")) {
         self->has_damage = true;
     }
     free(archive);

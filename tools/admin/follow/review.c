@@ -130,14 +130,30 @@ static bool has_sound_access(const struct moments *moments)
     return is_sound;
 }
 
+/* The follower removes the oldest files first, so this lock keeps all of them. */
+static void lock_oldest(const struct moments *moments, struct archive_place *place)
+{
+    char path[PATH_MAX];
+    struct archive *archive = wire_calloc(1, sizeof *archive);
+    *place = (struct archive_place){.directory = -1};
+    if (moments->full_count > 0)
+        archive_open(moments_full_path(moments->path, moments->fulls[0].number, path), place,
+                     archive);
+    place->path = moments->path;
+    free(archive);
+}
+
 int review_moments(const struct admin *admin, const char *path)
 {
     struct moments moments;
     int status = moments_read(&moments, path);
     if (status == WIRE_EXIT_OK) {
+        struct archive_place oldest;
+        lock_oldest(&moments, &oldest);
         moments.has_damage |= !has_sound_access(&moments);
         drop_damaged_fulls(&moments);
         drop_damaged_moments(&moments);
+        archive_close(&oldest);
         print(admin, &moments);
         status = moments.has_damage   ? WIRE_EXIT_STORAGE
                  : moments.count == 0 ? WIRE_EXIT_FAILED

@@ -69,9 +69,7 @@ static void pass_log(struct tape *self, const struct moments *found, uint64_t nu
     moments_open_piece(found, number, "log", log);
     while (moments_next_slots(log, &slots)) {
         struct tape_position *position = &self->positions[slots.partition];
-        if (position->next == 0 || slots.incarnation > position->incarnation)
-            *position = (struct tape_position){slots.incarnation, 1, 0};
-        if (slots.incarnation == position->incarnation)
+        if (position->next != 0 && slots.incarnation == position->incarnation)
             advance(position, slots.entries);
     }
     piece_close(log);
@@ -96,9 +94,11 @@ static int resume(struct tape *self, const struct moments *found)
     int status = WIRE_EXIT_OK;
     self->goes_on = last != NULL && last->run == self->head.run &&
                     moments_read_record(found, last, &record) == WIRE_EXIT_OK;
-    for (uint32_t i = 0; i < record.partition_count && self->goes_on; i++)
-        self->positions[i] =
-            (struct tape_position){record.parts[i].incarnation, record.parts[i].slot + 1, 0};
+    for (uint32_t i = 0; i < record.partition_count && self->goes_on; i++) {
+        const struct moment_part *part = &record.parts[i];
+        if (part->slot != 0)
+            self->positions[i] = (struct tape_position){part->incarnation, part->slot + 1, 0};
+    }
     for (uint64_t number = self->goes_on ? last->number : found->newest; number <= found->newest;
          number++) {
         struct piece log;
