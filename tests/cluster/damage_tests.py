@@ -36,15 +36,16 @@ def harm(path, text, change=lambda data, at: data[:at] + bytes([data[at] ^ 1]) +
     with open(path, "rb") as file:
         data = file.read()
     places = [found.end() - 1 for found in re.finditer(re.escape(text), data)]
-    for at in places:
-        data = change(data, at)
+    for offset in places:
+        data = change(data, offset)
     with open(path, "wb") as file:
         file.write(data)
     return len(places)
 
 
-def zero_page(data, at):
-    return data[:at - at % PAGE] + bytes(PAGE) + data[at - at % PAGE + PAGE:]
+def zero_page(data, offset):
+    start = offset - offset % PAGE
+    return data[:start] + bytes(PAGE) + data[start + PAGE:]
 
 
 INDEX_ENTRY = b"\x0d\0\0\0session/01500"

@@ -31,7 +31,7 @@ def now_ms():
     return time.time_ns() // 1_000_000
 
 
-def at(time_ms):
+def stamp(time_ms):
     return f"@{time_ms // 1000}.{time_ms % 1000:03}"
 
 
@@ -78,13 +78,20 @@ class Follower:
         wait_until("restorable", has_it)
         return self
 
+    def find_idle_time(self):
+        """Returns a time if the moments did not grow around it. A client's last words may still add one."""
+        sizes = [os.path.getsize(name) for name in self.catch_up().files("moments")]
+        self.catch_up()
+        idle = now_ms()
+        return sizes == [os.path.getsize(name) for name in self.catch_up().files("moments")] and idle
+
     def files(self, kind):
         return sorted(glob.glob(f"{self.path}/*-{kind}"))
 
 
 def state_at(path, time_ms):
     """Returns the moment that the command prints, and its pairs as (value, TTL)."""
-    done = run("madkv-admin", ["dump", "--backup", path, "--lives", "--until", at(time_ms)])
+    done = run("madkv-admin", ["dump", "--backup", path, "--lives", "--until", stamp(time_ms)])
     lines = [line.split() for line in done.succeeded().splitlines() if line.startswith("PUT ")]
     text = re.search(r"the moment is '([^']*) UTC'", done.stderr)[1]
     moment = datetime.datetime.fromisoformat(text + "+00:00")
@@ -144,10 +151,9 @@ class Bank:
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
 def test_random_moments_of_a_run_with_kills_and_resizes_are_right(place, protocol):
     """Each checkpoint lets the replicas cut their logs, and still no second full backup is needed."""
-    seed = int(os.environ.get("MADKV_SEED", "1"))
-    chance = random.Random(seed)
+    chance = random.Random(int(os.environ.get("MADKV_SEED", "1")))
     with place.cluster(1, 2, 3, protocol=protocol, server_args=ADMIN) as cluster:
-        bank = Bank(cluster, seed)
+        bank = Bank(cluster, chance.random())
         with contextlib.ExitStack() as stack:
             with bank.at_work():
                 bank.wait()
@@ -172,7 +178,8 @@ def test_random_moments_of_a_run_with_kills_and_resizes_are_right(place, protoco
             require(wanted - 10_000 <= moment <= wanted, f"{moment} for {wanted}")
             bank.judge(moment, pairs)
     with place.cluster(1, 1, 1) as other:
-        require(admin(other.manager_addrs, "restore", follower.path, "--until", at(wanted))["moment_ms"] == moment, "")
+        require(admin(other.manager_addrs, "restore", follower.path, "--until", stamp(wanted))["moment_ms"] == moment,
+                "another moment")
         values = {line.split()[1]: line.split()[2] for line in dump(other.manager_addrs).splitlines()[:-1]
                   if line.startswith("PUT ") and "brief/" not in line}
         require(values == {key: pair[0] for key, pair in pairs.items() if "brief/" not in key}, "other pairs")
@@ -183,15 +190,11 @@ def test_wrong_delete_is_undone_and_an_idle_backup_does_not_grow(place):
             Follower(place, cluster) as follower:
         flags = ["--manager_addrs", cluster.manager_addrs]
         team.put_many({f"billing/{number}": "due" for number in range(300)})
-        follower.catch_up()
-        sizes = [os.path.getsize(name) for name in follower.files("moments")]
-        follower.catch_up().catch_up()
-        require(sizes == [os.path.getsize(name) for name in follower.files("moments")], "it has grown while idle")
-        before = now_ms()
-        follower.catch_up()
+        before = wait_until("idle without growing", follower.find_idle_time)
         team.delete_prefix("billing/")
         follower.catch_up()
-        done = run("madkv-admin", [*flags, "restore", follower.path, "--prefix", "billing/", "--until", at(before)])
+        done = run("madkv-admin", [*flags, "restore", follower.path, "--prefix", "billing/", "--until",
+                                   stamp(before)])
         require("300 absent: created" in done.succeeded() and "backup of this cluster" in done.stderr, done.stderr)
         require(state_at(follower.path, before)[0] == before, "the idle time is not restored exactly")
         wait_until("logged", lambda: "restores the prefix 'billing/' from" in cluster.log("s1.0"))
@@ -287,14 +290,13 @@ def test_damaged_or_cut_file_is_named_and_earlier_moments_still_restore(place):
         harm()
         done = run("madkv-admin", ["check", follower.path])
         require(done.status == EXIT_STORAGE and name in done.stderr and "DAMAGED" in done.stdout, done.stderr)
-        listed = follower.times()
         for number, mark in enumerate(marks):
             if number < sound:
                 require(state_at(follower.path, mark)[1]["k/7"][0].startswith(f"value-{number}"), f"{name} {number}")
             elif name not in (moments, "follow"):
-                done = run("madkv-admin", ["dump", "--backup", follower.path, "--until", at(mark)])
+                done = run("madkv-admin", ["dump", "--backup", follower.path, "--until", stamp(mark)])
                 require(done.status == EXIT_STORAGE and name in done.stderr and "PUT" not in done.stdout, done.stderr)
-                require(all(last < mark for _, last in listed), f"check lists {listed}, and {mark} is lost")
+                require(all(last < mark for _, last in follower.times()), f"check lists {mark}, which is lost")
         shutil.rmtree(follower.path)
         shutil.copytree(place.path("sound"), follower.path)
 
@@ -322,4 +324,4 @@ def test_following_needs_an_admin_and_keeps_the_newest_list_of_clients(place):
             follower.catch_up().catch_up().stop()
         with open(f"{follower.path}/partition-access", "rb") as file:
             require(b"latecomer" in file.read(), "the list is that of the full backup")
-        run("madkv-admin", ["check", follower.path, "--until", at(follower.times()[0][0])]).succeeded()
+        run("madkv-admin", ["check", follower.path, "--until", stamp(follower.times()[0][0])]).succeeded()

@@ -95,7 +95,8 @@ def test_restore_names_each_guess_and_flags_override_it(place):
     saved, token = place.path("saved"), "USER#" + "0f" * 16
     with place.cluster(1, 1, 1) as cluster, python_module().Client(cluster.manager_addrs) as team:
         for key, value, ttl in (("a/session", token, 86400), ("a/short", token, 600), ("a/code", "7", 3),
-                                ("a/ever", "v", None), ("a/day", "v", 86400), ("a/cut", "v", 86400), ("a/busy", "v", 99)):
+                                ("a/ever", "v", None), ("a/day", "v", 86400), ("a/cut", "v", 86400),
+                                ("a/busy", "v", 99)):
             team.put(key, value, ttl)
         admin(cluster.manager_addrs, "backup", saved)
         wait_until("expired", lambda: team.get("a/code") is None)
@@ -132,4 +133,5 @@ def test_terminal_is_asked_before_the_keys_of_another_cluster_are_written(place)
             os.close(terminal)
         done = run("madkv-admin", command[1:])
         require(done.status == 0 and f"another cluster, {source}" in done.stderr and team.get("a/1"), done.stderr)
-        require(cluster.log("s0.0").count(f"restores the prefix 'a/' from a backup of cluster {source}") == 3, "no audit")
+        audit = f"restores the prefix 'a/' from a backup of cluster {source}"
+        require(cluster.log("s0.0").count(audit) == 3, "no audit")

@@ -224,7 +224,8 @@ static int take_moment(struct follower *self)
     }
     if (self->complaint[0] != '\0')
         wire_say("moments are made again");
-    self->failing_at = self->complaint[0] = 0;
+    self->failing_at = 0;
+    self->complaint[0] = '\0';
     record->moment.every_ms = self->flags->every_ms;
     record->moment.until_ms = record->moment.time_ms;
     if (!self->is_running)
@@ -271,7 +272,8 @@ static int look(struct follower *self)
     const int status = keep_clients(self);
     if (status != WIRE_EXIT_OK || !is_quiet(self, time_ms))
         return status == WIRE_EXIT_OK ? take_moment(self) : status;
-    self->failing_at = self->complaint[0] = 0;
+    self->failing_at = 0;
+    self->complaint[0] = '\0';
     self->newest.until_ms = time_ms;
     self->newest_at = now;
     return tape_note_quiet(&self->tape, (struct moment_quiet){self->newest.id, time_ms});
