@@ -42,7 +42,8 @@ uint64_t base_runs_with(const struct base *self, struct span key)
     return alive & run_filter_find(self->filter, wire_hash(key));
 }
 
-/* It verifies the record: a damaged key would else vanish with the pair that it seems to be. */
+/* It verifies a pair: a damaged key would else vanish with the pair that it seems to be. A run's
+ * list of keys may be damaged. */
 static int remove_copy(struct base *self, MDB_cursor *cursor, struct span stored_key)
 {
     MDB_val key = database_val(stored_key);
@@ -50,7 +51,8 @@ static int remove_copy(struct base *self, MDB_cursor *cursor, struct span stored
     int code = mdb_cursor_get(cursor, &key, &record, MDB_SET);
     if (code != 0)
         return code;
-    base_open_record(self, runs_hashed_key(stored_key), database_span(record));
+    if (stored_key.size > RUNS_NUMBER_BYTES)
+        base_open_record(self, runs_hashed_key(stored_key), database_span(record));
     compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, 0);
     return mdb_cursor_del(cursor, 0);
 }

@@ -42,7 +42,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("merge: tree keeps its old value", MERGE,
      "self->code = base_put_record(self, self->runs.tree, key, value, 0);", "self->code = 0;", "unit-runs"),
     ("merge: deleted copies are not verified", MERGE,
-     "    base_open_record(self, runs_hashed_key(stored_key), database_span(record));\n", "", "unit-runs"),
+     "if (stored_key.size > RUNS_NUMBER_BYTES)", "if (false)", "unit-runs"),
     ("merge: copy keeps what left the runs", MERGE,
      "    compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, 0);\n", "", "unit-runs"),
     ("merge: copy lacks what came into the tree", MERGE,

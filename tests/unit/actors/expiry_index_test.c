@@ -2,7 +2,6 @@
  * and compactions. */
 #include "actors/storage/records/state_record.h"
 #include "tests/unit/actors/state_model.h"
-#include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
 
 enum { VALUE_BYTES = 300, SMALL_STEP_BYTES = 32 * 1024 };
@@ -89,15 +88,8 @@ TEST(test_snapshot_drops_the_expiry_index_of_the_old_state)
     ck_assert(state_assert_expiries());
 }
 
-static void read_index(void *context)
-{
-    (void)context;
-    state_open();
-    state_assert_expiries();
-}
-
 /* A block is gone, or has other bytes. */
-TEST_LOOP(test_damaged_expiry_index_ends_the_process, 0, 2)
+TEST_LOOP(test_damaged_expiry_index_is_built_anew, 0, 2)
 {
     uint8_t key[EXPIRY_KEY_BYTES];
     fill_with_index();
@@ -111,7 +103,13 @@ TEST_LOOP(test_damaged_expiry_index_ends_the_process, 0, 2)
         _i == 0 ? mdb_del(txn, table, &name, NULL) : mdb_put(txn, table, &name, &junk, 0), 0);
     ck_assert_int_eq(mdb_txn_commit(txn), 0);
     base_close(&state.lmdb);
-    ck_assert_int_eq(capture_run(read_index, NULL).status, WIRE_EXIT_STORAGE);
+    state_open();
+    ck_assert(!state_assert_expiries());
+    state_checkpoint(100);
+    finish_steps();
+    state_checkpoint(100);
+    finish_steps();
+    ck_assert(state_assert_expiries());
 }
 
 /* A write does not read a guarded value beyond its head, and so only a read finds damage there. */

@@ -407,17 +407,28 @@ static void damage(enum table table, struct span from, bool deletes)
     free(bytes);
 }
 
-TEST_LOOP(test_damaged_record_of_a_run_ends_the_process, 0, 4)
+TEST_LOOP(test_damaged_record_of_a_run_ends_the_process, 0, 3)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
     state_fill(1, VALUE_BYTES);
     state_checkpoint(FEW);
-    if (_i < 3)
-        damage(RUNS, runs_key(0, span_text(_i == 2 ? "k" : ""), room), _i == 0);
+    if (_i < 2)
+        damage(RUNS, runs_key(0, span_text(_i == 1 ? "k" : ""), room), _i == 0);
     else
         damage(META, span_text(RUNS_NAME), false);
     base_close(&state.lmdb);
     ck_assert_int_eq(capture_run(open_and_read, NULL).status, WIRE_EXIT_STORAGE);
+}
+
+TEST(test_run_with_a_damaged_list_of_keys_is_read_and_merged)
+{
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    state_fill(1, VALUE_BYTES);
+    state_checkpoint(FEW);
+    damage(RUNS, runs_key(0, span_text(""), room), false);
+    state_assert_after_restart();
+    state_merge_all();
+    state_assert();
 }
 
 static bool skip(void *context, struct span key, struct span value)
