@@ -7,12 +7,14 @@
 
 #include "actors/os/small_file.h"
 #include "server/joiner/joiner.h"
+#include "wire/base/version.h"
 #include "wire/cli/say.h"
 
 static const char NAME[] = "inherited";
 
-/* Returns how many managers have answered. */
-static size_t ask_managers(const struct node *node, const char **release)
+/* Returns how many managers have answered. *alike: how many of them run this program. An older one
+ * names no release also while the cluster goes back. */
+static size_t ask_managers(const struct node *node, const char **release, size_t *alike)
 {
     struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
@@ -22,8 +24,10 @@ static size_t ask_managers(const struct node *node, const char **release)
                                         WIRE_GROUP_MANAGERS, WIRE_NO_REPLICA, 0};
     client_status_of(nodes, node->manager_count, JOIN_STATUS_MS, answers);
     *release = status_oldest_release(answers, node->manager_count);
+    *alike = 0;
     for (size_t i = 0; i < node->manager_count; i++) {
         answered += answers[i].error == WIRE_OK;
+        *alike += span_equal(status_text(&answers[i], "replica.version"), span_text(wire_version));
         wire_writer_free(&answers[i].figures);
     }
     return answered;
@@ -44,6 +48,13 @@ static void store(const struct node *node, const char *release)
         wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be written: %s", path, strerror(error));
 }
 
+void way_back_prepare(const struct node *node)
+{
+    if (node->backer_path != NULL && node->compatible_with == NULL &&
+        node_identity(node)->cluster == 0)
+        store(node, "");
+}
+
 void way_back_inherit(struct node *node, bool is_new)
 {
     struct wire_writer stored = {0};
@@ -51,16 +62,17 @@ void way_back_inherit(struct node *node, bool is_new)
     if (node->backer_path == NULL || node->compatible_with != NULL)
         return;
     const enum wire_error error = small_file_read(node->backer_path, NAME, &stored);
-    const bool is_stored = error == WIRE_OK && stored.size > 0 && stored.data[stored.size - 1] == 0;
+    const bool is_stored = error == WIRE_OK && stored.size > 1 && stored.data[stored.size - 1] == 0;
     if (error != WIRE_NOT_FOUND || is_new) {
-        size_t answered = ask_managers(node, &release);
+        size_t alike;
+        size_t answered = ask_managers(node, &release, &alike);
         if (answered == 0 && !is_stored)
             wire_say("waiting for a manager to say whether the way back is open");
         while (answered == 0 && !is_stored) {
             poll(NULL, 0, JOIN_PAUSE_MS);
-            answered = ask_managers(node, &release);
+            answered = ask_managers(node, &release, &alike);
         }
-        if (release == NULL && is_stored && 2 * answered <= node->manager_count)
+        if (release == NULL && is_stored && 2 * alike <= node->manager_count)
             release = (const char *)stored.data;
         store(node, release);
     }

@@ -151,8 +151,12 @@ TEST(test_full_backup_leads_only_to_later_moments_of_its_run)
 
 TEST(test_neither_an_outage_nor_a_leap_of_the_clock_ages_moments)
 {
-    const struct moments moments =
+    struct moments moments =
         moments_at((const uint64_t[]){100, 105, 110, 115, 120, 900000000, 900000005}, 7);
     ck_assert_uint_eq(moments_oldest_needed(&moments, 10000), 4);
     ck_assert_uint_eq(moments_oldest_needed(&moments, 10001), 1);
+    moments.oldest = 0; /* its list cannot be read */
+    moments.has_damage = true;
+    ck_assert_uint_eq(moments_oldest_needed(&moments, 10000), 4);
+    ck_assert_uint_eq(moments_oldest_needed(&moments, 1000000), 0);
 }

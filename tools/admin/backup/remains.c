@@ -122,6 +122,8 @@ int remains_add(struct remains *self, const char *path)
     directory->cut = report.has_hard_state ? report.hard_state.cut : 0;
     if ((report.log_damaged > 0 || !report.has_hard_state) && report.log_last > directory->chosen)
         directory->written = report.log_last;
+    if (report.has_checkpoint && report.applied > directory->written)
+        directory->written = report.applied;
     if (report.log.there && !report.log.whole)
         wreck_walk(path, "log", take_stranded, self);
     keep_last(self, first, directory);

@@ -19,7 +19,7 @@ struct remains_directory {
     uint8_t seats;                 /* replicas of its group, as far as it knows */
     bool is_intact;                /* nothing in it is damaged, and its replica could vote */
     wire_slot cut;                 /* records up to it may be values that lost to a snapshot */
-    wire_slot written;             /* `chosen`, or the end of its log if that is damaged */
+    wire_slot written;             /* `chosen`, or the end of a damaged log; at least `applied` */
     bool has_state;                /* the image of its last checkpoint is intact */
     wire_slot applied;             /* the last slot in that checkpoint */
 };

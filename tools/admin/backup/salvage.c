@@ -91,8 +91,8 @@ static void choose_beginning(struct rescued *self, struct remains *remains)
             begin_with(self, remains, all[i].path) && self->replay.is_whole)
             return;
     }
-    const bool has_all_slots = remains->record_count > 0 && remains->records[0].slot == 1 &&
-                               go_on_from(remains, 0) && last_written(remains) >= all[0].applied;
+    const bool has_all_slots =
+        remains->record_count > 0 && remains->records[0].slot == 1 && go_on_from(remains, 0);
     for (size_t i = 0; i < count && !has_all_slots; i++) {
         if (begin_with(self, remains, all[i].path) &&
             (self->replay.applied > 0 || self->replay.totals.pairs > 0))

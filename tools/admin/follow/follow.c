@@ -170,12 +170,23 @@ static void note_restorable(struct follower *self, const struct moment *moment, 
     self->newest_at = at;
 }
 
+static void complain(struct follower *self, const char *problem)
+{
+    if (strcmp(self->complaint, problem) == 0)
+        return;
+    (void)snprintf(self->complaint, sizeof self->complaint, "%s", problem);
+    wire_warn("no new moment: %s", problem);
+}
+
 static int complete_moment(struct follower *self)
 {
     struct moment_record *record = &self->mark.record;
     for (uint32_t i = 0; i < record->partition_count; i++) {
-        if (record->parts[i].slot != 0 && record->parts[i].slot >= self->tape.positions[i].next)
-            return WIRE_EXIT_OK;
+        if (record->parts[i].slot == 0 || record->parts[i].slot < self->tape.positions[i].next)
+            continue;
+        if (client_clock() - self->mark.at >= COMPLAIN_AFTER)
+            complain(self, admin_problem("no replica of partition %u sends its log", i));
+        return WIRE_EXIT_OK;
     }
     self->is_pending = false;
     const int status = tape_add_moment(&self->tape, record);
@@ -204,13 +215,12 @@ static bool is_quiet(const struct follower *self, uint64_t time_ms)
 static void note_failure(struct follower *self, const char *problem)
 {
     const wire_time now = client_clock();
+    self->may_extend = false;
     self->failing_at = self->failing_at == 0 ? now : self->failing_at;
     self->mark_at =
         now + (now - self->failing_at < COMPLAIN_AFTER ? TICK_MS * WIRE_MS : 4 * LOOK_EVERY);
-    if (now - self->failing_at < COMPLAIN_AFTER || strcmp(self->complaint, problem) == 0)
-        return;
-    (void)snprintf(self->complaint, sizeof self->complaint, "%s", problem);
-    wire_warn("no new moment: %s", problem);
+    if (now - self->failing_at >= COMPLAIN_AFTER)
+        complain(self, problem);
 }
 
 /* A pause in a slot that the tape has already shows a partition whose log has gone back. */

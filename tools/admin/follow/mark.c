@@ -37,11 +37,13 @@ bool mark_fits(const struct moment_record *record, const struct wire_shape *shap
     return record->has_tags == shape->has_tags;
 }
 
-/* A chosen slot is on the disk of some replica. */
+/* A chosen slot is on the disk of some replica. If none has the tape's last slot, the partition has
+ * gone back in time, and may have other slots under those numbers. */
 bool mark_has_seen_all(const struct tape *tape, const struct wire_shape *shape)
 {
     struct client_node *nodes = wire_calloc(shape->map.server_count, sizeof *nodes);
     struct client_status *answers = wire_calloc(shape->map.server_count, sizeof *answers);
+    struct wire_partitions is_level = {0};
     size_t count = 0;
     bool has_seen = true;
     for (uint32_t i = 0; i < shape->map.server_count; i++) {
@@ -52,10 +54,15 @@ bool mark_has_seen_all(const struct tape *tape, const struct wire_shape *shape)
     }
     client_status_of(nodes, count, ANSWER_MS / 2, answers);
     for (size_t i = 0; i < count; i++) {
-        has_seen &= status_number(&answers[i], "acceptor.highest_slot", UINT64_MAX) <
-                    tape->positions[nodes[i].group].next;
+        const uint64_t highest = status_number(&answers[i], "acceptor.highest_slot", UINT64_MAX);
+        const wire_slot next = tape->positions[nodes[i].group].next;
+        has_seen &= highest < next;
+        if (highest + 1 == next)
+            wire_partitions_add(&is_level, nodes[i].group);
         wire_writer_free(&answers[i].figures);
     }
+    for (size_t i = 0; i < count; i++)
+        has_seen &= wire_partitions_has(&is_level, nodes[i].group);
     free(answers);
     free(nodes);
     return has_seen;

@@ -36,11 +36,16 @@ char *moments_full_path(const char *path, uint64_t number, char full[PATH_MAX])
     return full;
 }
 
+/* A damaged length must not pass for a record that a crash has cut. */
+enum { LIST_RECORD_BYTES_MAX = 128 + 24 * WIRE_PARTITION_COUNT_MAX };
+
 void moments_open_piece(const struct moments *self, uint64_t number, const char *kind,
                         struct piece *piece)
 {
     char name[MOMENTS_NAME_BYTES];
     piece_open(piece, self->path, moments_name(number, kind, name), self->head.cluster);
+    if (strcmp(kind, "moments") == 0)
+        piece->record_bytes_max = LIST_RECORD_BYTES_MAX;
 }
 
 static bool has_file(const char *path, const char *name)
@@ -367,5 +372,6 @@ uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms)
         covered_ms += (adjoins ? moment[1].time_ms : moment->until_ms) - moment->time_ms;
         needed = moments_full_for(self, moment, UINT64_MAX)->number;
     }
-    return needed;
+    /* Older moments may be sound, and only unreadable just now. */
+    return covered_ms < keep_ms && self->has_damage ? self->oldest : needed;
 }

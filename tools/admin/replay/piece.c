@@ -15,7 +15,8 @@ enum { HEAD_BYTES = 12 };
 
 static void name_file(struct piece *self, const char *directory, const char *name, uint64_t owner)
 {
-    *self = (struct piece){.seed = wire_hash_seeded(span_text(name), owner)};
+    *self = (struct piece){.seed = wire_hash_seeded(span_text(name), owner),
+                           .record_bytes_max = (size_t)WIRE_FRAME_BYTES_MAX};
     if (snprintf(self->path, sizeof self->path, "%s/%s", directory, name) >= PATH_MAX)
         self->path[0] = '\0'; /* no file has that name */
 }
@@ -131,7 +132,7 @@ bool piece_next(struct piece *self, struct span *record)
     if (self->state != PIECE_GOES_ON || !read_bytes(self, head, sizeof head))
         return false;
     const size_t size = wire_get_u32(head);
-    if (size > (size_t)WIRE_FRAME_BYTES_MAX)
+    if (size > self->record_bytes_max)
         return stop(self, PIECE_DAMAGED);
     self->room = wire_realloc(self->room, size + 1);
     *record = span_of(self->room, size);

@@ -26,11 +26,12 @@ enum piece_state {
 struct piece {
     char path[PATH_MAX];
     FILE *file;
-    uint64_t seed;          /* of its checksums */
-    uint64_t size;          /* of the records that were written, or read and found sound */
-    enum piece_state state; /* of reading */
-    int error;              /* an errno */
-    uint8_t *room;          /* holds the last record that was read */
+    uint64_t seed;           /* of its checksums */
+    uint64_t size;           /* of the records that were written, or read and found sound */
+    size_t record_bytes_max; /* a longer one is damage; a reader may lower it */
+    enum piece_state state;  /* of reading */
+    int error;               /* an errno */
+    uint8_t *room;           /* holds the last record that was read */
 };
 
 /* Makes an empty file, and its name durable. owner: the id of a cluster or backup. */
