@@ -599,6 +599,8 @@ void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time a
 bool shape_ask_plainly(struct client_core *core, struct request *request);
 /* The call's last send was refused, or not delivered. Unless it is in doubt, it goes to the partition that owns its key now. */
 void shape_reroute(struct client_core *core, struct call *call);
+/* Returns true if the partition has left the cluster, and has not answered for a while. */
+bool shape_is_gone(const struct client_core *core, uint32_t partition);
 /* The MAP request is about to be sent there. The older question is only for the manager that refused the newer one. */
 void shape_aim(struct request *request, wire_replica to);
 /* Frees the groups of all partitions, which have no calls any more. */

@@ -92,6 +92,10 @@ void route_call(struct client_core *core, struct call *call)
         call_fail(core, call, CLIENT_REASON_WRONG_GROUP);
         return;
     }
+    if (call->kind == WIRE_CALL_CLOSE && !core->fixed && shape_is_gone(core, call->group)) {
+        call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE, NULL); /* its sessions have gone, too */
+        return;
+    }
     if (call->is_ask && call->request == NULL) {
         if (call->kind != WIRE_CALL_CLOSE || !session_delays_close(core, call))
             start_ask(core, call);

@@ -264,7 +264,7 @@ static void evict(struct client_core *core, struct call *call, bool is_other_clu
     route_make_homeless(core, call);
 }
 
-static bool is_gone(const struct client_core *core, uint32_t partition)
+bool shape_is_gone(const struct client_core *core, uint32_t partition)
 {
     return partition >= wire_map_partition_count(&core->shape.map) &&
            partition < core->server_groups &&
@@ -281,7 +281,7 @@ static bool must_leave(const struct client_core *core, const struct call *call, 
         return false;
     /* A write that is only on its way may still be refused, which leaves no doubt. */
     return !sends_may_apply(&request->sends) ||
-           (request_is_in_doubt(request) && is_gone(core, request->group));
+           (request_is_in_doubt(request) && shape_is_gone(core, request->group));
 }
 
 static void evict_calls(struct client_core *core, bool is_other_cluster, bool slots_moved)
@@ -289,7 +289,7 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         struct call *next = TAILQ_NEXT(call, link);
-        if (call->kind == WIRE_CALL_CLOSE && (is_other_cluster || is_gone(core, call->group)))
+        if (call->kind == WIRE_CALL_CLOSE && (is_other_cluster || shape_is_gone(core, call->group)))
             call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE,
                      NULL); /* the session has gone with its partition */
         else if (call->earlier == NULL && !call_is_for_managers(call) &&
