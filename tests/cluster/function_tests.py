@@ -20,7 +20,7 @@ NEWEST = """
         return [add() or tx.get(key.replace(b"newest/", b"orders/")) for key in keys]
     for _ in range(5):
         add()
-    assert kv.transact(newest) == [b"x"] * 5 and len(runs) == 2, runs
+    assert kv.transact(newest) == [b"x"] * 5 and 2 <= len(runs) <= int(sys.argv[2]), runs
     """
 # A writer changes a key between the function's snapshot and its read of that key.
 LATE = """
@@ -53,10 +53,12 @@ def total(cluster, name):
 
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
 def test_reader_ends_beside_a_writer_and_contenders_take_turns(place, protocol):
+    # In QuePaxa another replica takes over after a short stall, and lacks the snapshot of the one before.
+    lost = 2 if protocol == "quepaxa" else 0
     with place.cluster(1, 2, 3, protocol=protocol) as cluster:
-        holds(NEWEST, cluster.manager_addrs)
+        holds(NEWEST, cluster.manager_addrs, str(2 + lost))
         require(total(cluster, "deals.locked_reads") == 0, "the reader took locks")
-        holds(LATE, cluster.manager_addrs, "1")
+        holds(LATE, cluster.manager_addrs, str(1 + lost))
         holds(CROWD, cluster.manager_addrs, "40")
         require(total(cluster, "kv.turn_calls") > 0, "no contender took a turn")
 
@@ -145,7 +147,7 @@ def test_transactions_work_while_released_servers_are_upgraded(place, release):
             holds(CROWD, cluster.manager_addrs, "5")
             holds(LATE, cluster.manager_addrs, "5")
             upgrade(cluster, name)
-        holds(NEWEST, cluster.manager_addrs)
+        holds(NEWEST, cluster.manager_addrs, "2")
 
 
 def test_notice_and_timeout_name_the_busy_range():
