@@ -247,6 +247,7 @@ uint64_t sim_draw(const struct sim *sim, const char *name, uint64_t bound)
 static void set(struct sim *sim, const struct feature *feature, uint64_t value)
 {
     void *field = (char *)sim + feature->offset;
+    assert(feature->size != sizeof(uint16_t));
     if (feature->size == sizeof(bool))
         *(bool *)field = value != 0;
     else if (feature->size == sizeof(uint32_t))
