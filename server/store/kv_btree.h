@@ -1,8 +1,7 @@
 /* A B+tree that keeps the records of a map (server/store/kv_tree.h) in the order of their keys.
  *
  * A node has the first 16 bytes of each key, so a search reads a record only if those are equal. A
- * search among 30,000 keys then misses the processor's cache about twice, and a binary tree's about
- * ten times. A node is freed once it is empty, and never merged with another.
+ * node is freed once it is empty, and never merged with another.
  *
  * It owns no record. An empty tree is NULL. One thread may change it, or many may search it. */
 #ifndef MADKV_SERVER_KV_BTREE_H
