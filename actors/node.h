@@ -44,8 +44,11 @@ struct node_flags {
     const char *log_format;  /* --log_format */
     uint64_t spin_us;        /* --spin_us */
     uint64_t far_ms;         /* --far_ms */
+    uint64_t memory_mb;      /* --memory_mb; 0: that of the cgroup or machine */
     uint64_t checkpoint_mb;  /* --checkpoint_mb */
+    bool has_checkpoint_mb;  /* it was given */
     uint64_t log_tail_mb;    /* --log_tail_mb */
+    bool has_log_tail_mb;    /* likewise */
     struct node_keys_flags keys; /* --keys, --keys_optional */
     const char *slow_replicas; /* --slow_replicas */
     const char *compatible_with; /* --compatible_with */
@@ -89,12 +92,14 @@ struct node_flags {
      .argument = "N", \
      .help = "size of the changes in memory that starts a checkpoint", \
      .number = &(flags).checkpoint_mb, \
+     .given = &(flags).has_checkpoint_mb, \
      .min = 1, \
      .max = NODE_CHECKPOINT_MB_MAX}, \
     {.name = "log_tail_mb", \
      .argument = "N", \
      .help = "log kept for replicas that are behind; replicas further behind fetch a snapshot", \
      .number = &(flags).log_tail_mb, \
+     .given = &(flags).has_log_tail_mb, \
      .max = NODE_LOG_TAIL_MB_MAX}
 #define NODE_OPERATOR_FLAGS(flags) \
     {.name = "log_format", \
@@ -150,6 +155,8 @@ struct node {
     bool has_builtin_sockets;                          /* to peers */
     wire_time spin;                                    /* see runtime_spin */
     wire_time far;                                     /* see smr_timing_far */
+    uint64_t memory_bytes;                             /* that it may count on */
+    uint64_t (*expiry_of)(struct span head);           /* as in struct smr_machine_ops; may be NULL */
     size_t checkpoint_bytes;                           /* changes in memory before a checkpoint */
     uint64_t log_tail_bytes;                           /* log kept for replicas that are behind */
     enum smr_reads reads;                              /* see smr/config.h */

@@ -1,5 +1,6 @@
 # The key-value state machine, apart from the program, so that tests and the simulator can have it.
 server_lib = static_library('server', files(
+  'budget.c',
   'coordinator/access_poll.c',
   'coordinator/caller.c', 'coordinator/conductor.c', 'coordinator/conductor_deal.c', 'coordinator/conductor_known.c',
   'coordinator/conductor_look.c', 'coordinator/conductor_reserve.c', 'coordinator/conductor_wait.c',

@@ -30,6 +30,9 @@
     X(CHECKPOINT_BEFORE, "checkpoint.before", "a checkpoint is about to become durable")           \
     X(CHECKPOINT_AFTER, "checkpoint.after", "the checkpoint is durable; no other thread knows yet") \
     X(MERGE_STEP, "merge.step", "a merge has moved some keys of runs or the expiry index")         \
+    X(SORTED_STEP, "sorted.step", "a conversion to sorted files has copied or compared some pairs") \
+    X(SORTED_BEFORE, "sorted.before", "those files are about to become the state")                 \
+    X(SORTED_AFTER, "sorted.after", "they are the state; LMDB's pairs are not removed yet")        \
     X(STAGE_BEFORE, "stage.before", "a part of a snapshot is about to become durable")             \
     X(STAGE_AFTER, "stage.after", "the part is durable")                                           \
     X(INSTALL_BEFORE, "install.before", "a whole snapshot is about to become the state")           \

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "actors/os/disk.h"
+#include "actors/storage/files/folder.h"
 
 #define STATE "state"
 #define DAMAGED "state.damaged"
@@ -25,7 +26,11 @@ static int empty(const char *directory, const char *name)
             return errno;
     }
     snprintf(path, sizeof path, "%s/%s", directory, name);
-    int code = disk_sync_directory(path);
+    int code = disk_sync_directory(path); /* the list of sorted files goes before they do */
+    if (code == 0)
+        code = folder_empty(path);
+    if (code == 0)
+        code = disk_sync_directory(path);
     return code == ENOENT ? 0 : code;
 }
 

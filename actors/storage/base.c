@@ -31,20 +31,20 @@ void base_on_damage(void (*start_again)(void))
 }
 
 /* A second thread that meets damage waits for the end of the process. */
-_Noreturn void base_damaged(const struct base *self, const char *what)
+_Noreturn void base_damaged_in(const struct base *self, const char *part, const char *what)
 {
     while (atomic_exchange(&losing, true))
         pause();
     if (start_again_after_damage == NULL)
         wire_say_die(
             WIRE_EXIT_STORAGE,
-            "backer_path '%s': state/data.mdb is damaged: %s: alone in its group this replica "
+            "backer_path '%s': %s is damaged: %s: alone in its group this replica "
             "has no peer to take another state from; restore the whole directory from one copy",
-            self->directory, what);
-    wire_warn("backer_path '%s': state/data.mdb is damaged: %s: it is set aside as state.damaged, "
+            self->directory, part, what);
+    wire_warn("backer_path '%s': %s is damaged: %s: it is set aside as state.damaged, "
               "and this "
               "replica starts again and takes its state from its log and its peers",
-              self->directory, what);
+              self->directory, part, what);
     int code = aside_put(self->directory);
     if (code != 0)
         wire_say_die(WIRE_EXIT_STORAGE, "backer_path '%s': its state cannot be set aside: %s",
@@ -53,14 +53,20 @@ _Noreturn void base_damaged(const struct base *self, const char *what)
     abort();
 }
 
+_Noreturn void base_damaged(const struct base *self, const char *what)
+{
+    base_damaged_in(self, "state/data.mdb", what);
+}
+
 void base_on_assertion(MDB_env *env, const char *text)
 {
     base_damaged(mdb_env_get_userctx(env), text);
 }
 
-static void base_lose(void *base, const char *what)
+void base_say_index_is_damaged(const struct base *self)
 {
-    base_damaged(base, what);
+    wire_warn("backer_path '%s': the index of TTLs is damaged; this replica builds it anew from its pairs",
+              self->directory);
 }
 
 /* Returns true if there was a state.damaged, and it is gone. */
@@ -75,7 +81,7 @@ static bool discard_damaged(struct base *self)
 
 /* Each removal is whole or not done at all, so a crash leaves the old state or none. A diverged state stays, since
  * no peer has its like. */
-static void base_discard(void *base, bool keeps_state)
+void base_discard(void *base, bool keeps_state)
 {
     struct base *self = base;
     struct buf *image = base_image(self);
@@ -165,19 +171,6 @@ struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *
     return value.data == NULL ? NULL : buf_copy(value);
 }
 
-int base_put_record(const struct base *self, MDB_dbi table, struct span key, struct span value,
-                    unsigned flags)
-{
-    MDB_val at = database_val(key);
-    bool may_guard = table != self->tables[META] && base_has_format(self, WIRE_RECORD_FORMAT_EXPIRIES);
-    MDB_val room = {.mv_size = state_record_size(value.size, may_guard)};
-    int code = mdb_put(self->writer, table, &at, &room, MDB_RESERVE | flags);
-    if (code != 0)
-        return code;
-    state_record_write(table == self->tables[RUNS] ? runs_hashed_key(key) : key, value, room.mv_data, room.mv_size);
-    return 0;
-}
-
 enum table base_current(const struct base *self, MDB_txn *txn)
 {
     struct span word = base_find(self, txn, self->tables[META], span_text("current"));
@@ -194,44 +187,6 @@ struct runs base_runs(const struct base *self, MDB_txn *txn)
         base_die(self, "cannot read", code);
     return runs;
 }
-
-/* --- what others see --------------------------------------------------------------------------- */
-
-static const struct smr_base_ops base_ops = {
-    .get = base_get,
-    .weigh = base_weigh,
-    .prefetch = base_prefetch,
-    .scan = base_scan,
-    .scan_except = base_scan_except,
-    .scan_reverse = base_scan_reverse,
-    .scan_expiries = base_scan_expiries,
-    .image = base_image,
-    .announce = base_announce,
-    .announce_expiries = base_announce_expiries,
-    .begin = base_begin,
-    .put = base_put,
-    .commit = base_commit,
-    .stage = base_stage,
-    .stage_commit = base_stage_commit,
-    .staged = base_staged,
-    .install = base_install,
-    .unstage = base_unstage,
-    .discard = base_discard,
-    .need = base_need,
-    .room = base_free_bytes,
-    .compaction = &base_compaction_ops,
-    .lose = base_lose,
-    .view_open = base_view_open,
-    .view_image = base_view_image,
-    .view_pairs = base_view_pairs,
-    .view_bytes = base_view_bytes,
-    .view_scan = base_view_scan,
-    .view_scan_expiries = base_view_scan_expiries,
-    .lose_expiries = base_lose_expiries,
-    .view_is_dear = base_view_is_dear,
-    .view_starves = base_view_starves,
-    .view_close = base_view_close,
-};
 
 /* --- open and close --------------------------------------------------------------------------- */
 
@@ -255,7 +210,7 @@ static bool is_whole(const struct base *self, MDB_dbi table_of_tables)
 {
     bool has_image = has_record(self, "image");
     size_t found = (size_t)has_image + has_record(self, "current") + has_record(self, "mark") +
-                   has_record(self, RUNS_NAME);
+                   has_record(self, RUNS_NAME) + has_record(self, FILES_NAME);
     return base_count(self, table_of_tables) == base_table_count(self) &&
            base_count(self, self->tables[META]) == found &&
            (has_image || base_count(self, self->tables[base_current(self, self->writer)]) == 0);
@@ -263,11 +218,11 @@ static bool is_whole(const struct base *self, MDB_dbi table_of_tables)
 
 /* Before a snapshot was installed for the first time, earlier versions did not write down which
  * table is the base. */
-static int name_base(const struct base *self)
+static int name_base(struct base *self)
 {
-    if (has_record(self, "current"))
-        return 0;
-    return base_put_record(self, self->tables[META], span_text("current"), span_text(base_names[KV]), 0);
+    if (!has_record(self, "current"))
+        base_put_record(self, META, span_text("current"), span_text(base_names[KV]), BASE_ANYWHERE);
+    return self->code;
 }
 
 static int open_tables(struct base *self)
@@ -313,6 +268,20 @@ static int open_file(struct base *self)
     }
 }
 
+static int open_files(struct base *self)
+{
+    MDB_txn *txn;
+    int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn);
+    if (code != 0)
+        return code;
+    struct buf *list = base_read_record(self, txn, FILES_NAME);
+    bool has_image = base_find(self, txn, self->tables[META], span_text("image")).data != NULL;
+    mdb_txn_abort(txn);
+    code = files_open(self, list, has_image);
+    buf_unref(&list);
+    return code;
+}
+
 static int open_environment(struct base *self, const char *parent)
 {
     if (mkdir(self->path, 0700) != 0 && errno != EEXIST)
@@ -330,6 +299,8 @@ static int open_environment(struct base *self, const char *parent)
         self->interface.page_bytes = self->room.page_bytes = database_page_bytes(self->env);
         code = open_tables(self);
     }
+    if (code == 0)
+        code = open_files(self);
     return code == 0 ? disk_sync_directory(parent) : code;
 }
 
@@ -338,7 +309,7 @@ enum wire_error base_open(const char *directory, struct base **base,
 {
     struct base *self = wire_calloc(1, sizeof *self);
     size_t size = strlen(directory) + sizeof "/state";
-    self->interface = (struct smr_base){.ops = &base_ops, .self = self};
+    self->interface = (struct smr_base){.ops = &base_switch_ops, .self = self};
     pthread_mutex_init(&self->view_lock, NULL);
     pthread_mutex_init(&self->read_lock, NULL);
     self->filter = run_filter_new();
@@ -375,6 +346,13 @@ void base_set_format(struct base *self, const _Atomic uint8_t *format)
     self->format = format;
 }
 
+void base_set_expiry_of(struct base *self, uint64_t (*expiry_of)(struct span head))
+{
+    self->expiry_of = expiry_of;
+    if (self->files.sorted != NULL)
+        sorted_set_expiry_of(self->files.sorted, expiry_of);
+}
+
 const struct smr_base *base_interface(const struct base *base)
 {
     return &base->interface;
@@ -387,6 +365,7 @@ void base_close(struct base **base)
     if (self == NULL)
         return;
     workers_end(&self->workers);
+    files_close(self);
     compaction_end(&self->compaction);
     if (self->reader != NULL)
         mdb_txn_abort(self->reader);
@@ -394,6 +373,7 @@ void base_close(struct base **base)
         mdb_env_close(self->env);
     pthread_mutex_destroy(&self->view_lock);
     pthread_mutex_destroy(&self->read_lock);
+    wire_writer_free(&self->warming.ids);
     wire_writer_free(&self->run.changes);
     free(self->filter);
     free(self->directory);

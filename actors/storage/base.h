@@ -1,12 +1,17 @@
-/* The base on LMDB (smr/base.h): the keys, values and image of the last checkpoint of a replica, in an
+/* The base on a disk (smr/base.h): the keys, values and image of the last checkpoint of a replica. It has an LMDB
  * environment of its own, so that a checkpoint never delays the log.
  *
- *     <backer_path>/state/   kv, kv2  user's key -> [hash u64][value]
- *                            meta     "image"   -> [hash u64][image]
- *                                     "current" -> [hash u64]["kv2"]; without it kv is
- *                                     "mark"    -> [hash u64][mark of what is staged]
- *                            runs     recent checkpoints of a large state (actors/storage/runs/runs.h)
- *                            expiries the keys with a TTL, by time (actors/storage/expiry/expiry_runs.h)
+ * Once the directory has WIRE_RECORD_FORMAT_SORTED, the pairs move into sorted files (actors/storage/files/files.h), and
+ * LMDB keeps only the image and the list of those files. Until then they are in LMDB's tables.
+ *
+ *     <backer_path>/state/data.mdb
+ *         meta     "image"   -> [hash u64][image]
+ *                  "files"   -> [hash u64][list of sorted files]; with it, nothing below counts
+ *                  "current" -> [hash u64]["kv2"]; without it kv is
+ *                  "mark"    -> [hash u64][mark of what is staged]
+ *         kv, kv2  user's key -> [hash u64][value]
+ *         runs     recent checkpoints of a large state (actors/storage/runs/runs.h)
+ *         expiries the keys with a TTL, by time (actors/storage/expiry/expiry_runs.h)
  *
  * One of the two tables of pairs is the base; in the other one a snapshot is staged. To install it is to
  * change one word, in the transaction that also writes its image; the table that was the base is emptied
@@ -23,11 +28,11 @@
  * in place: nobody knows what else is wrong with the file. A replica alone in its group has no peer to
  * restore it, so the line says what to do, and the process ends.
  *
- * LMDB has no checksums for its index. A bit that flips there may hide a pair until the next comparison, or
+ * LMDB has no checksums for its index. A bit that flips there may hide a pair of its tables until the next comparison, or
  * end the process in the middle of a read; the process after that reads the file through a child first
  * (actors/storage/lock.h, actors/storage/database.h).
  *
- * A view is a read transaction of its own: pages that are freed while it is open cannot be used again.
+ * A view of those tables is a read transaction of its own: pages that are freed while it is open cannot be used again.
  *
  * A file that is far larger than its live data is compacted (actors/storage/compaction.h). The
  * copy replaces it once no view is open.
@@ -51,17 +56,19 @@ void base_set_log_spare(struct base *base, const _Atomic uint64_t *spare);
 /* Runs, the expiry index and hashes of heads are written only while this format (store_format) keeps older
  * programs out. Call it likewise. */
 void base_set_format(struct base *base, const _Atomic uint8_t *format);
+/* expiry_of is as in struct smr_machine_ops. A base without it is never converted. Call it likewise. */
+void base_set_expiry_of(struct base *base, uint64_t (*expiry_of)(struct span head));
 /* Whether a record of the state's file fits its hash. table: its name; NULL: the key is a pair's own. */
 bool base_is_sound(const char *table, struct span key, struct span record);
 /* From now on damage that is met is set aside, and then this is called, by whichever thread met it; it
  * never returns. Without it the process ends. */
 void base_on_damage(void (*start_again)(void));
-/* Has the memory map show what the system has of the state in its cache, in large steps: each page that is first looked
+/* Has the memory map show what the system has of LMDB's pairs in its cache, in large steps: each page that is first looked
  * at by itself stops the applier for longer. To be called while others work; it ends after a fifth of a second. */
 void base_map_ahead(struct base *self);
-/* Reads the next few megabytes of the state into the page cache, if the state fits the memory. Returns false once
+/* Reads the next few megabytes of the state into the page cache, if the state fits so much memory. Returns false once
  * nothing is left to read. Others may work meanwhile. */
-bool base_warm(struct base *self);
+bool base_warm(struct base *self, uint64_t memory_bytes);
 /* As the interface; good until base_close. */
 const struct smr_base *base_interface(const struct base *base);
 void base_close(struct base **base);

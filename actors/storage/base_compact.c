@@ -25,7 +25,8 @@ void base_measure(struct base *self)
     self->current = base_current(self, txn);
     MDB_dbi pairs = self->tables[self->current];
     uint64_t staged = database_table_bytes(txn, self->tables[self->current == KV ? KV2 : KV]);
-    self->has_staged = staged > 0;
+    self->has_staged =
+        staged > 0 || base_find(self, txn, self->tables[META], span_text("mark")).data != NULL;
     atomic_store(&self->extent, database_extent(self->env));
     self->runs = base_runs(self, txn);
     atomic_store(&self->run_count, runs_count(&self->runs));
@@ -44,15 +45,10 @@ void base_measure(struct base *self)
     base_note_allocated(self);
 }
 
-static void set_live(void *base, uint64_t live_bytes)
-{
-    atomic_store(&((struct base *)base)->live, live_bytes);
-}
-
 /* The limit leaves space for checkpoints like the last one: else a busy replica would compact its
  * file only to fill it again. A copy has full pages, so deletes that left the pages of the tree
  * half empty make it smaller, too; in the worst case a third of each page stays empty. */
-static struct smr_base_size size_for(void *base, uint64_t live_bytes)
+struct smr_base_size base_size(void *base, uint64_t live_bytes)
 {
     const struct base *self = base;
     uint64_t pairs = atomic_load(&self->pairs);
@@ -101,20 +97,11 @@ static bool may_copy(const char *table, struct span key, struct span record)
     return is_derived || base_is_sound(table, key, record);
 }
 
-/* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. Free
- * pages let a replica take writes on a disk that would otherwise count as full, so the file is not
- * compacted if the disk would still be nearly full afterwards. */
-static wire_time step(void *base, wire_time now)
+/* Free pages let a replica take writes on a disk that would otherwise count as full, so the file is
+ * not compacted if the disk would still be nearly full afterwards. */
+wire_time base_compact(struct base *self, uint64_t live_bytes, wire_time now)
 {
-    struct base *self = base;
-    atomic_store(&self->is_compacting, self->compaction.copy != NULL);
-    if (self->writer != NULL || self->has_staged)
-        return now + WIRE_SECOND;
-    bool merges = base_merge_is_due(self) && base_merge_step(self);
-    merges |= base_expiry_step(self);
-    if (!merges)
-        base_measure_gaps(self);
-    struct smr_base_size size = size_for(self, atomic_load(&self->live));
+    struct smr_base_size size = base_size(self, live_bytes);
     struct compaction_file file = {.directory = self->path,
                                    .env = &self->env,
                                    .tables = self->tables,
@@ -128,28 +115,38 @@ static wire_time step(void *base, wire_time now)
                                    .limit_bytes = size.limit_bytes,
                                    .enough_bytes = 2 * STORE_LOW_BYTES,
                                    .copy_bytes = size.data_bytes};
+    if (self->is_sorted && atomic_load(&self->pairs) + atomic_load(&self->expiry.bytes) > 0) {
+        file.drops_large = true; /* to delete those pairs would read each of their pages */
+        file.limit_bytes = file.enough_bytes = 0;
+        file.copy_bytes = atomic_load(&self->beside) - atomic_load(&self->expiry.bytes);
+    }
     if (compaction_step(&self->compaction, &file, now))
         replace(self, &file, now);
-    return merges ? now + MERGE_EVERY : self->compaction.next_at;
+    atomic_store(&self->is_compacting, self->compaction.copy != NULL);
+    return self->compaction.next_at;
 }
 
-static void figures(const void *base, struct wire_writer *out)
+/* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. */
+wire_time base_step(void *base, wire_time now)
+{
+    struct base *self = base;
+    atomic_store(&self->is_compacting, self->compaction.copy != NULL);
+    if (self->writer != NULL || self->has_staged)
+        return now + WIRE_SECOND;
+    bool merges = base_merge_is_due(self) && base_merge_step(self);
+    merges |= base_expiry_step(self);
+    if (!merges)
+        base_measure_gaps(self);
+    wire_time compact_at = base_compact(self, atomic_load(&self->live), now);
+    return merges ? now + MERGE_EVERY : compact_at;
+}
+
+void base_figures(const void *base, struct wire_writer *out)
 {
     const struct base *self = base;
-    wire_figure_number(out, "state.disk_waits", page_cache_waits(&self->cache));
     wire_figure_number(out, "state.runs", atomic_load(&self->run_count));
     wire_figure_number(out, "state.run_bytes", atomic_load(&self->run_bytes));
     wire_figure_number(out, "state.merged_bytes", atomic_load(&self->merge.moved_bytes));
     wire_figure_number(out, "state.merge_debt_bytes", atomic_load(&self->merge.debt));
     wire_figure_number(out, "state.expiry_index_bytes", atomic_load(&self->expiry.bytes));
-    wire_figure_number(out, "state.compacting", atomic_load(&self->is_compacting));
 }
-
-const struct smr_compaction_ops base_compaction_ops = {
-    .set_live = set_live,
-    .size = size_for,
-    .step = step,
-    .space = base_space,
-    .reserve = base_reserve,
-    .figures = figures,
-};

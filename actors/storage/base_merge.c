@@ -53,8 +53,7 @@ static int remove_copy(struct base *self, MDB_cursor *cursor, struct span stored
         return code;
     if (stored_key.size > RUNS_NUMBER_BYTES)
         base_open_record(self, runs_hashed_key(stored_key), database_span(record));
-    compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, 0);
-    return mdb_cursor_del(cursor, 0);
+    return base_delete_from_runs(self, cursor, stored_key);
 }
 
 unsigned base_remove_from_runs(struct base *self, struct span key)
@@ -82,9 +81,7 @@ unsigned base_remove_from_runs(struct base *self, struct span key)
 static unsigned move(struct base *self, struct span key, struct span record)
 {
     struct span value = base_open_record(self, key, record);
-    compaction_note(&self->compaction, COMPACTION_TREE, key, value.size);
-    if (self->code == 0)
-        self->code = base_put_record(self, self->runs.tree, key, value, 0);
+    base_put_record(self, self->current, key, value, BASE_ANYWHERE);
     unsigned copies = base_remove_from_runs(self, key);
     if (self->code == 0 && copies == 0)
         base_damaged(self, "its index does not lead to a record of a run");

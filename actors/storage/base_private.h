@@ -1,8 +1,10 @@
-/* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
- * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
- * snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs, base_compact.c
- * gives disk space back, base_space.c reserves and measures it, expiry/expiry_write.c keeps the expiry
- * index, and cache/warm.c brings it into memory. */
+/* What the files of the base, the checkpointed state (actors/storage/base.h), share. base.c opens it and
+ * knows its records, tree/base_txn.c writes them, base_compact.c gives their disk space back, and
+ * cache/warm.c brings the state into memory. files/files.h has the pairs in sorted files.
+ *
+ * The others serve a state whose pairs are in LMDB's tree: base_read.c reads it, base_write.c makes
+ * checkpoints and takes snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs,
+ * base_space.c reserves and measures disk space, and expiry/expiry_write.c keeps the expiry index. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -16,10 +18,14 @@
 #include "actors/storage/compaction.h"
 #include "actors/storage/database.h"
 #include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/files/files.h"
 #include "actors/storage/runs/run_filter.h"
 #include "actors/storage/runs/runs.h"
 
-enum { BASE_TABLES = 5 };
+enum {
+    BASE_TABLES = 5,
+    BASE_TOUCHED_BYTES_MAX = 64 * 1024, /* a prefetch leaves a larger value to the lookup itself */
+};
 
 /* The LMDB tables. One of KV and KV2 holds the base's pairs, the other those of a snapshot that is
  * being staged. META holds all other records. The last two are made when they are first needed. */
@@ -54,6 +60,14 @@ struct base_expiry {
     atomic_bool is_lost; /* it is damaged, so the next step begins another one */
 };
 
+/* How far base_warm has come. */
+struct base_warming {
+    struct wire_writer ids; /* of the sorted files, as uint64_t */
+    size_t file;            /* that it reads; 0: data.mdb */
+    uint64_t offset;        /* in that file */
+    uint64_t bytes;         /* in all */
+};
+
 struct base {
     struct smr_base interface;   /* the public operations */
     char *directory;             /* the replica's directory */
@@ -65,7 +79,7 @@ struct base {
     struct runs reader_runs;     /* ... and where the pairs were then; tree 0: unknown */
     struct page_cache cache;     /* how its reads fare */
     struct workers *workers;     /* that prefetch for it, or NULL */
-    uint64_t warmed_bytes;       /* of the file, which base_warm has read */
+    struct base_warming warming; /* see there */
     MDB_txn *writer;             /* of the checkpoint or stage under way, or NULL */
     enum table target;           /* the table of pairs it changes */
     int code;                    /* that transaction's first error */
@@ -99,9 +113,13 @@ struct base {
     enum table current;            /* the table of pairs that is the base */
     bool has_staged;               /* the staging table is not empty */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
-    atomic_bool is_compacting;    /* it has a copy, for other threads */
-    struct compaction compaction; /* of the file */
-    /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
+    atomic_bool is_compacting;               /* it has a copy, for other threads */
+    struct compaction compaction;            /* of the file */
+    atomic_bool is_sorted;                   /* the pairs are in `files`, and not in LMDB */
+    struct files files;                      /* see there */
+    uint64_t (*expiry_of)(struct span head); /* or NULL */
+    /* A compaction holds both locks, in this order, while it replaces `env` and `tables`, and so does a
+     * conversion while it sets `is_sorted`. */
     pthread_mutex_t view_lock;            /* held while a view is being opened */
     pthread_mutex_t read_lock;            /* held while the applier reads */
     char problem[DATABASE_PROBLEM_BYTES]; /* why its file cannot be opened, if that is known; else
@@ -110,12 +128,17 @@ struct base {
 
 /* --- base.c ----------------------------------------------------------------------------------- */
 
-/* Sets the damaged state aside and ends the process. */
+/* Sets the damaged state aside and ends the process. part: what is damaged, in words. */
+_Noreturn void base_damaged_in(const struct base *self, const char *part, const char *what);
+/* Likewise, for data.mdb. */
 _Noreturn void base_damaged(const struct base *self, const char *what);
 /* The environment's handler of failed assertions. */
 void base_on_assertion(MDB_env *env, const char *text);
 /* Ends the process after an error of LMDB. what: the action that failed. code: LMDB's. */
 _Noreturn void base_die(const struct base *self, const char *what, int code);
+void base_say_index_is_damaged(const struct base *self);
+/* As in smr/base.h. */
+void base_discard(void *base, bool keeps_state);
 /* Removes the damaged state that was set aside; call it once the base is whole again. */
 void base_drop_aside(struct base *self);
 
@@ -127,9 +150,6 @@ struct smr_weight base_weigh_record(const struct base *self, struct span key, st
 struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key);
 /* Returns a copy of a record in META, or NULL if there is none. */
 struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *name);
-/* flags: MDB_APPEND for a key above all others, so that pages are filled whole. */
-int base_put_record(const struct base *self, MDB_dbi table, struct span key, struct span value,
-                    unsigned flags);
 /* Which of the two tables of pairs is the base, as this transaction sees it. */
 enum table base_current(const struct base *self, MDB_txn *txn);
 /* That table and the runs above it. */
@@ -147,19 +167,44 @@ static inline bool base_has_format(const struct base *self, uint8_t format)
 /* Records in a table, as the transaction that writes sees it. */
 uint64_t base_count(const struct base *self, MDB_dbi table);
 
-/* --- base_read.c: as smr/base.h says ---------------------------------------------------------- */
+/* --- tree/base_txn.c: errors go to `code` ----------------------------------------------------- */
+
+/* Where a key belongs. Appending leaves full pages behind, where a split would leave them half empty. */
+enum base_place { BASE_ANYWHERE, BASE_MAYBE_LAST, BASE_LAST };
+
+/* Begins a transaction. staged: it changes the table that is not the base. */
+void base_begin_writing(struct base *self, bool staged);
+/* Commits it, or aborts it if `code` is an error. Returns true if the disk was full. */
+bool base_end_transaction(struct base *self);
+/* Commits the open transaction and begins the next one, unless `code` is an error then. */
+void base_commit_part(struct base *self);
+/* Makes the tables up to `last` that are missing. That commits the transaction, and begins the next. */
+void base_make_tables(struct base *self, enum table last);
+void base_put_record(struct base *self, enum table table, struct span key, struct span value,
+                     enum base_place place);
+/* A key that is not there is no error. */
+void base_delete_record(struct base *self, enum table table, struct span key);
+/* Deletes the record at a cursor of RUNS, which has that key. Returns a code of LMDB, and leaves `code` alone. */
+int base_delete_from_runs(struct base *self, MDB_cursor *cursor, struct span stored_key);
+/* The table need not be made yet. */
+void base_empty_table(struct base *self, enum table table);
+/* Returns true if that error of LMDB or the system means that the disk or the map is full. */
+bool base_is_full(int code);
+
+/* --- base_read.c: as smr/base.h says; the applier's calls but base_image hold read_lock -------- */
 
 struct buf *base_get(void *base, struct span key);
 struct smr_weight base_weigh(void *base, struct span key);
-void base_prefetch(void *base, const struct smr_lookup *lookups, size_t count);
+/* Waits for the disk as a lookup would. Any thread, while the applier holds read_lock. */
+void base_touch(struct base *self, struct smr_lookup lookup);
 bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
                         void *context);
 struct buf *base_image(void *base);
-void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context);
 void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
                        smr_base_visit *visit, void *context);
 void base_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
                       smr_base_visit *visit, void *context);
+/* NULL: the pairs are in sorted files. */
 void *base_view_open(void *base);
 struct buf *base_view_image(void *self);
 uint64_t base_view_pairs(void *self);
@@ -170,6 +215,10 @@ enum wire_error base_view_scan_expiries(void *self, struct smr_expiry after,
 bool base_view_is_dear(void *self);
 bool base_view_starves(void *self);
 void base_view_close(void *self);
+
+/* The checkpointer's thread, between transactions. The walk is as base_view_scan. */
+uint64_t base_count_pairs(const struct base *self);
+void base_walk(struct base *self, struct span after, smr_base_visit *visit, void *context);
 
 /* --- base_write.c: likewise ------------------------------------------------------------------- */
 
@@ -184,24 +233,19 @@ struct buf *base_staged(void *base);
 void base_unstage(void *base);
 enum wire_error base_install(void *base, struct span image);
 
-/* Begins a transaction. staged: it changes the table that is not the base. */
-void base_begin_writing(struct base *self, bool staged);
-/* Commits it, or aborts it if `code` is an error. Returns true if the disk was full. */
-bool base_end_transaction(struct base *self);
-/* Makes the tables up to `last` that are missing. That commits the transaction, and begins the next. */
-void base_make_tables(struct base *self, enum table last);
-/* A key that is not there is no error. */
-int base_delete_record(const struct base *self, MDB_dbi table, struct span key);
 /* leaf_bytes: as of base_room_note_change. */
 void base_put_in_tree(struct base *self, struct span key, struct span value, size_t leaf_bytes);
 /* Returns the sizes that base_room_need asks for. Any thread. */
 struct base_room_file base_sizes(const struct base *self);
-/* Commits the open transaction and begins the next one, unless `code` is an error then. */
-void base_commit_part(struct base *self);
-/* Returns true if that error of LMDB or the system means that the disk or the map is full. */
-bool base_is_full(int code);
 /* Empties the staging table if a crash left pairs of an install or a refused snapshot in it. */
 void base_sweep(struct base *self);
+/* Tells views whether the last checkpoint or snapshot found no room. */
+void base_note_full(struct base *self, bool full);
+/* Commits the list of sorted files, with the image if that has bytes. WIRE_OK or WIRE_FULL. */
+enum wire_error base_put_list(struct base *self, struct span list, struct span image);
+/* Prepares the compaction that drops the pairs which a conversion has left in LMDB. Returns false if the disk had no
+ * room for that. */
+bool base_leave_tree(struct base *self);
 
 /* --- base_runs.c ------------------------------------------------------------------------------ */
 
@@ -252,14 +296,18 @@ void base_expiry_measure(struct base *self, MDB_txn *txn);
 
 /* --- base_compact.c ---------------------------------------------------------------------------- */
 
-extern const struct smr_compaction_ops base_compaction_ops;
-
+/* These three are as in struct smr_compaction_ops. */
+struct smr_base_size base_size(void *base, uint64_t live_bytes);
+wire_time base_step(void *base, wire_time now);
+void base_figures(const void *base, struct wire_writer *out);
+/* Does a step of a compaction, if the file is too large for so much live data. Returns when to call it again. */
+wire_time base_compact(struct base *self, uint64_t live_bytes, wire_time now);
 /* Notes how large the file and its tables are now. Call it after each transaction that writes. */
 void base_measure(struct base *self);
 
 /* --- base_space.c ------------------------------------------------------------------------------ */
 
-/* These two are as in struct smr_compaction_ops. */
+/* These two are as in struct smr_compaction_ops; the first needs read_lock. */
 uint64_t base_reserve(void *base, uint64_t bytes);
 struct smr_base_space base_space(void *base, uint64_t bytes);
 /* Notes how much of the disk the file has allocated, and may still take. */

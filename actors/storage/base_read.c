@@ -1,15 +1,14 @@
-/* Reads the base, for the applier and for views. */
+/* Reads the base's tree and its runs, for the applier and for views. */
 #include <stdlib.h>
 
 #include "actors/storage/base_private.h"
 #include "actors/storage/store.h"
 #include "wire/base/hash.h"
 
-/* --- reading: the applier's thread ------------------------------------------------------------ */
+/* --- reading: the applier's thread, which holds read_lock ------------------------------------- */
 
 static MDB_txn *begin_reading(struct base *self)
 {
-    pthread_mutex_lock(&self->read_lock);
     int code = self->reader == NULL ? mdb_txn_begin(self->env, NULL, MDB_RDONLY, &self->reader)
                                     : mdb_txn_renew(self->reader);
     if (code != 0)
@@ -20,8 +19,6 @@ static MDB_txn *begin_reading(struct base *self)
 static void end_reading(struct base *self)
 {
     mdb_txn_reset(self->reader);
-    page_cache_note_lookup(&self->cache, &self->interface.is_cold);
-    pthread_mutex_unlock(&self->read_lock);
 }
 
 /* Returns where the pairs are. Only a write transaction can change that, so the answer is cached by
@@ -78,44 +75,19 @@ struct smr_weight base_weigh(void *base, struct span key)
     return weight;
 }
 
-/* One call of base_prefetch. */
-struct prefetch {
-    struct base *base;
-    const struct smr_lookup *lookups;
-    pthread_t applier; /* it counts its own waits */
-};
-
-/* It ignores errors, which the applier's own lookup will meet. A large value is read ahead by that
- * lookup, so that one prefetch reads little. */
-static void prefetch_one(void *context, size_t index)
+/* It ignores errors, which the applier's own lookup will meet. */
+void base_touch(struct base *self, struct smr_lookup lookup)
 {
-    enum { VALUE_BYTES_MAX = 64 * 1024 };
-    const struct prefetch *prefetch = context;
-    struct base *self = prefetch->base;
-    const struct smr_lookup lookup = prefetch->lookups[index];
-    const uint64_t waits = page_cache_thread_waits();
     MDB_txn *txn;
     MDB_val record;
     if (mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn) != 0)
         return;
     const struct runs runs = base_runs(self, txn);
     if (get_record(self, &runs, txn, lookup.key, &record) == 0 && record.mv_size > 0)
-        read_ahead_wait(span_of(record.mv_data, lookup.reads && record.mv_size <= VALUE_BYTES_MAX
-                                                    ? record.mv_size
-                                                    : 1));
+        read_ahead_wait(
+            span_of(record.mv_data,
+                    lookup.reads && record.mv_size <= BASE_TOUCHED_BYTES_MAX ? record.mv_size : 1));
     mdb_txn_abort(txn);
-    if (!pthread_equal(pthread_self(), prefetch->applier))
-        atomic_fetch_add(&self->cache.worker_waits, page_cache_thread_waits() - waits);
-}
-
-/* The applier's lock protects the workers' reads, too. */
-void base_prefetch(void *base, const struct smr_lookup *lookups, size_t count)
-{
-    struct base *self = base;
-    pthread_mutex_lock(&self->read_lock);
-    workers_run(&self->workers, prefetch_one, &(struct prefetch){self, lookups, pthread_self()},
-                count);
-    pthread_mutex_unlock(&self->read_lock);
 }
 
 static enum wire_error scan_expiries(struct base *self, MDB_txn *txn, struct smr_expiry after,
@@ -154,8 +126,10 @@ bool base_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *v
 struct buf *base_image(void *base)
 {
     struct base *self = base;
+    pthread_mutex_lock(&self->read_lock);
     struct buf *image = base_read_record(self, begin_reading(self), "image");
     end_reading(self);
+    pthread_mutex_unlock(&self->read_lock);
     return image;
 }
 
@@ -220,11 +194,6 @@ static void scan(struct base *self, MDB_txn *txn, struct start start, smr_base_v
     runs_cursor_close(&cursor);
 }
 
-void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context)
-{
-    base_scan_except(base, from, after, NULL, visit, context);
-}
-
 static void scan_newest(struct base *self, struct start start, smr_base_visit *visit, void *context)
 {
     MDB_txn *txn = begin_reading(self);
@@ -247,6 +216,41 @@ void base_scan_reverse(void *base, struct span from, bool after, smr_base_skip *
                 visit, context);
 }
 
+/* --- for a conversion: the checkpointer's thread, between transactions ------------------------ */
+
+static MDB_txn *begin_own(const struct base *self)
+{
+    MDB_txn *txn;
+    int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return txn;
+}
+
+static uint64_t count_pairs(const struct base *self, MDB_txn *txn, const struct runs *runs)
+{
+    MDB_stat stat;
+    int code = mdb_stat(txn, runs->tree, &stat);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return runs_count(runs) > 0 ? runs->pairs : stat.ms_entries;
+}
+
+uint64_t base_count_pairs(const struct base *self)
+{
+    MDB_txn *txn = begin_own(self);
+    uint64_t count = count_pairs(self, txn, &self->runs);
+    mdb_txn_abort(txn);
+    return count;
+}
+
+void base_walk(struct base *self, struct span after, smr_base_visit *visit, void *context)
+{
+    MDB_txn *txn = begin_own(self);
+    scan(self, txn, (struct start){&self->runs, after, true, true, NULL, false}, visit, context);
+    mdb_txn_abort(txn);
+}
+
 /* --- views: any thread ------------------------------------------------------------------------ */
 
 struct view {
@@ -258,21 +262,24 @@ struct view {
     unsigned fillings; /* base->fillings at that time */
 };
 
+/* A conversion empties the tree only after it has taken the lock. */
 void *base_view_open(void *base)
 {
     struct base *self = base;
+    pthread_mutex_lock(&self->view_lock);
+    if (self->is_sorted) {
+        pthread_mutex_unlock(&self->view_lock);
+        return NULL;
+    }
     struct view *view = wire_calloc(1, sizeof *view);
     view->base = self;
-    pthread_mutex_lock(&self->view_lock);
     atomic_store(&self->unpinned, atomic_load(&self->unused));
     atomic_store(&self->viewed, true);
-    pthread_mutex_unlock(&self->view_lock);
     view->has_expiries = atomic_load(&self->expiry.bytes) > 0;
     view->extent = database_extent(self->env);
     view->fillings = atomic_load(&self->fillings);
-    int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
-    if (code != 0)
-        base_die(self, "cannot read", code);
+    view->txn = begin_own(self);
+    pthread_mutex_unlock(&self->view_lock);
     view->runs = base_runs(self, view->txn);
     return view;
 }
@@ -283,19 +290,10 @@ struct buf *base_view_image(void *self)
     return base_read_record(view->base, view->txn, "image");
 }
 
-static MDB_stat stat_view(const struct view *view)
-{
-    MDB_stat stat;
-    int code = mdb_stat(view->txn, view->runs.tree, &stat);
-    if (code != 0)
-        base_die(view->base, "cannot read", code);
-    return stat;
-}
-
 uint64_t base_view_pairs(void *self)
 {
     const struct view *view = self;
-    return runs_count(&view->runs) > 0 ? view->runs.pairs : stat_view(view).ms_entries;
+    return count_pairs(view->base, view->txn, &view->runs);
 }
 
 uint64_t base_view_bytes(void *self)

@@ -73,8 +73,8 @@ void base_room_note_pages(struct base_room *self, uint64_t pages)
     self->touched += pages * self->page_bytes;
 }
 
-/* More of a snapshot can wait, and the logs on this disk take no writes where little is left. */
-static uint64_t left_to_logs(const struct base_room *self)
+/* The logs take no writes where little is left. */
+uint64_t base_room_left_to_logs(const struct base_room *self)
 {
     uint64_t spare = self->log_spare == NULL ? 0 : atomic_load(self->log_spare);
     return 2 * STORE_LOW_BYTES - smaller(spare, STORE_LOW_BYTES);
@@ -86,7 +86,7 @@ uint64_t base_room_left(const struct base_room *self, MDB_env *env)
 {
     uint64_t room = base_room_free(self);
     room += database_reserved(env);
-    uint64_t reserve = self->ascending && self->added > 0 ? left_to_logs(self) : LAST_BYTES;
+    uint64_t reserve = self->ascending && self->added > 0 ? base_room_left_to_logs(self) : LAST_BYTES;
     if (room >= LAST_BYTES)
         room += self->usable / 2;
     return room - smaller(room, reserve);

@@ -109,10 +109,8 @@ static int delete_unfinished(struct base *self)
     if (code != 0)
         return code;
     while (code == 0 && (code = mdb_cursor_get(cursor, &key, &record, MDB_LAST)) == 0 &&
-           runs_number_of(database_span(key)) >= self->runs.end) {
-        compaction_note(&self->compaction, COMPACTION_RUNS, database_span(key), 0);
-        code = mdb_cursor_del(cursor, 0);
-    }
+           runs_number_of(database_span(key)) >= self->runs.end)
+        code = base_delete_from_runs(self, cursor, database_span(key));
     mdb_cursor_close(cursor);
     return code == MDB_NOTFOUND ? 0 : code;
 }
@@ -130,12 +128,10 @@ void base_drop_unfinished(struct base *self)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static int put_in_run(struct base *self, struct span key, struct span value, unsigned flags)
+static void put_in_run(struct base *self, struct span key, struct span value, enum base_place place)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
-    struct span stored_key = runs_key(self->runs.end, key, room);
-    compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, value.size);
-    return base_put_record(self, self->tables[RUNS], stored_key, value, flags);
+    base_put_record(self, RUNS, runs_key(self->runs.end, key, room), value, place);
 }
 
 static void end_part(struct base *self)
@@ -156,8 +152,7 @@ static void append(struct base *self, const struct change *change, struct wire_w
     wire_write_raw(hashes, span_of(hash, sizeof hash));
     run_filter_add(self->filter, self->runs.end, wire_get_u64(hash));
     base_room_note_change(&self->room, change->key, change->value, 0);
-    if (self->code == 0)
-        self->code = put_in_run(self, change->key, change->value, MDB_APPEND);
+    put_in_run(self, change->key, change->value, BASE_LAST);
     if (self->room.added >= 2 * (uint64_t)PART_BYTES) /* it counts each byte twice */
         end_part(self);
 }
@@ -205,11 +200,10 @@ uint64_t base_write_collected(struct base *self)
             base_put_in_tree(self, changes[i].key, changes[i].value, changes[i].page_bytes);
     after.pairs = self->run.pairs;
     after.end += hashes.size > 0;
-    if (self->code == 0 && hashes.size > 0)
-        self->code = put_in_run(self, span_of(NULL, 0), wire_writer_span(&hashes), 0);
-    if (self->code == 0 && runs_count(&after) > 0)
-        self->code = base_put_record(self, self->tables[META], span_text(RUNS_NAME),
-                                     runs_note(&after, note), 0);
+    if (hashes.size > 0)
+        put_in_run(self, span_of(NULL, 0), wire_writer_span(&hashes), BASE_ANYWHERE);
+    if (runs_count(&after) > 0)
+        base_put_record(self, META, span_text(RUNS_NAME), runs_note(&after, note), BASE_ANYWHERE);
     wire_writer_free(&hashes);
     wire_writer_free(&self->run.changes);
     self->run.is_open = false;

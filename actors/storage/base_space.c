@@ -38,13 +38,11 @@ uint64_t base_reserve(void *base, uint64_t bytes)
     const struct base_room_file file = base_sizes(self);
     uint64_t beyond_unused = in_steps(base_room_to_reserve(bytes, &file));
     atomic_store(&self->kept_bytes, 2 * bytes);
-    pthread_mutex_lock(&self->read_lock);
     bool is_given = database_reserve(self->env, FLOOR_BYTES, STORE_START_BYTES) &&
                     database_reserve(self->env, beyond_unused, 2 * STORE_LOW_BYTES) &&
                     database_reserve(self->env, in_steps(2 * bytes), AMPLE_BYTES);
     atomic_store(&self->is_at_quota, !is_given);
     base_note_allocated(self);
-    pthread_mutex_unlock(&self->read_lock);
     return atomic_load(&self->reserved);
 }
 

@@ -208,7 +208,7 @@ static bool has_changed_keys(const struct compaction *self)
 /* A step also copies as much as was written ahead of it, so that it catches up under any load. */
 static int copy_step(struct compaction *self, const struct compaction_file *file, bool *caught_up)
 {
-    int code = 0;
+    int code = file->drops_large ? MDB_NOTFOUND : 0;
     while (code == 0 && has_changed_keys(self))
         code = copy_parts(self, file, copy_changed, TRANSACTION_BYTES);
     for (uint64_t left = file->step_bytes + self->behind_bytes; code == 0 && left > 0;) {
@@ -264,7 +264,7 @@ static int complete(const struct compaction *self, const struct compaction_file 
         code = mdb_dbi_open(step.writer, file->names[i], MDB_CREATE, &table);
         if (code == 0 && !is_large(file, i))
             code = copy_small_table(&step, file, i, table);
-        if (code == 0)
+        if (code == 0 && !(file->drops_large && is_large(file, i)))
             code = compare_counts(&step, file->tables[i], table);
     }
     return end_step(self, &step, code);

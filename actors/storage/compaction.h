@@ -43,6 +43,7 @@ struct compaction_file {
     size_t count;                    /* how many tables */
     size_t large[COMPACTION_TABLES]; /* indexes of the large tables */
     size_t large_count;              /* how many of those there are */
+    bool drops_large;                /* the copy gets them without their records */
     /* Verifies a record before it is copied. NULL: a damaged one is copied as it is. */
     bool (*is_sound)(const char *table, struct span key, struct span record);
     MDB_assert_func *failed; /* the environment's handler of failed assertions */

@@ -494,7 +494,7 @@ static void on_bad_page(int signal_number)
     (void)signal_number;
     lock_note(LOCK_PAGE_LOST);
     wire_say_die(WIRE_EXIT_STORAGE,
-                 "backer_path '%s': a page of a data.mdb in it cannot be read: the file is cut "
+                 "backer_path '%s': a page of a file in it cannot be read: the file is cut "
                  "short or the disk fails; the next start checks its files",
                  watched);
 }
@@ -590,6 +590,13 @@ bool database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes)
     if (bytes - reserved > free_bytes - left_bytes)
         bytes = reserved + (free_bytes - left_bytes);
     return disk_allocate(file, extent, bytes);
+}
+
+void database_unreserve(MDB_env *env)
+{
+    int file;
+    if (database_reserved(env) >= FULL_BYTES && mdb_env_get_fd(env, &file) == 0)
+        shorten(file, bytes_of(env), 0);
 }
 
 bool database_give_back(const char *directory, uint64_t bytes)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "actors/storage/convert.h"
+#include "actors/storage/files/folder.h"
 #include "actors/os/crash.h"
 #include "actors/storage/database.h"
 #include "actors/os/disk.h"
@@ -164,7 +165,8 @@ static enum wire_error check_room(struct opening *self)
     uint64_t need = store_last_reserve(self->store);
     if (disk_has_room(path, need))
         return WIRE_OK;
-    if (!database_give_back(path, STORE_START_BYTES) && snprintf(state, sizeof state, "%s/state", path) < (int)sizeof state)
+    if (!database_give_back(path, STORE_START_BYTES) && snprintf(state, sizeof state, "%s/state", path) < (int)sizeof state &&
+        !folder_give_back(state, STORE_START_BYTES))
         database_give_back(state, STORE_START_BYTES);
     if (disk_has_room(path, need))
         return WIRE_OK;
@@ -763,6 +765,7 @@ static enum wire_error put_identity(struct store *self, const struct wire_identi
         store_emptied(self, &nothing, mark);
     self->has_state |= identity->birth.generation != 0;
     self->identity = *identity;
+    atomic_store(&self->format, identity->format);
     return WIRE_OK;
 }
 

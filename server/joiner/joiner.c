@@ -412,9 +412,22 @@ static enum join_task hear_shape_again(struct joiner *self)
     return join_refuses_memory(self) ? JOIN_REFUSE : look_for_remains(self);
 }
 
-/* A disk that went back catches up later: as a guest it could not answer peers that go back next. */
+static bool has_sorted_peer(const struct joiner *self)
+{
+    uint64_t features = 0;
+    for (wire_replica i = 0; i < self->seats; i++)
+        features |= joiner_peer_figure(self, i, "applier.features");
+    return (features & WIRE_FEATURE_SORTED) != 0;
+}
+
+/* The directory first gets its group's format, so that the snapshot needs no conversion.
+ * A disk that went back catches up later: as a guest it could not answer peers that go back next. */
 static enum join_task catch_up(struct joiner *self)
 {
+    if (self->identity.format < WIRE_RECORD_FORMAT_SORTED && has_sorted_peer(self)) {
+        wire_identity_raise_format(&self->identity, WIRE_RECORD_FORMAT_SORTED);
+        return then(self, JOIN_PUT_IDENTITY, catch_up);
+    }
     return self->has_caught_up || self->marks.has_gone_back
                ? take_birth(self)
                : then(self, JOIN_CATCH_UP, end_catching_up);

@@ -662,6 +662,11 @@ void kv_machine_bound_history(struct smr_machine machine, size_t bytes)
     kv_history_bound(&((struct kv_machine *)machine.self)->store.history, bytes);
 }
 
+void kv_machine_bound_known(struct smr_machine machine, size_t bytes)
+{
+    ((struct kv_machine *)machine.self)->store.known.count_max = bytes / (KV_CACHE_LINE_BYTES + sizeof(struct kv_bucket));
+}
+
 void kv_machine_shrink_caches(struct smr_machine machine, uint64_t seed, size_t known_max, size_t due_bytes)
 {
     struct kv_store *store = &((struct kv_machine *)machine.self)->store;

@@ -26,6 +26,8 @@ struct smr_machine kv_machine_new_on(const struct smr_base *base, uint32_t parti
                                      uint32_t partition_count);
 /* From now on such a machine keeps about so many bytes of changes for watchers, not WIRE_HISTORY_BYTES. */
 void kv_machine_bound_history(struct smr_machine machine, size_t bytes);
+/* Likewise, of what it knows about recently written keys. */
+void kv_machine_bound_known(struct smr_machine machine, size_t bytes);
 /* For the simulator, before the first call: the seed replaces the secret of the table of keys, and the other two bound
  * that table and the index of TTLs. */
 void kv_machine_shrink_caches(struct smr_machine machine, uint64_t seed, size_t known_max, size_t due_bytes);

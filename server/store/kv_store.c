@@ -10,6 +10,8 @@ enum {
     /* What a change counts at the least: LMDB copies the page that it is in, of 4 KB, keeps that memory for ever, and
      * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
     CHANGE_BYTES_MIN = 1536,
+    /* Likewise in sorted files: its entry among the known keys takes memory, too, and a restart takes time to replay it. */
+    APPENDED_BYTES_MIN = 512,
     SKIPPED_MAX = 128 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
     LARGE_VALUE_BYTES = 16 * 1024, /* a call that reads one from the base pays for it like a scan */
 };
@@ -389,11 +391,11 @@ static bool is_overlaid(void *context, struct span key)
     return !merge->enough && change != NULL && span_equal(change->key, key);
 }
 
-/* Of a pair that is not overlaid. */
+/* Of a pair that is not overlaid, or of a removed key. */
 static bool visit_plain(void *context, struct span key, struct span value)
 {
     struct merge *merge = context;
-    if (!merge->enough)
+    if (!merge->enough && value.size > 0)
         hand_on(merge, key, value);
     return !merge->enough;
 }
@@ -453,8 +455,8 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
     if (self->base == NULL)
         return 0;
     size_t bytes = self->active.room.taken + self->active.values.taken;
-    size_t paged = self->base->page_bytes == 0 ? 0 : self->active.paged_count;
-    size_t least = (self->active.count - paged) * CHANGE_BYTES_MIN;
+    size_t paged = self->base->page_bytes == 0 || self->base->appends_all ? 0 : self->active.paged_count;
+    size_t least = (self->active.count - paged) * (self->base->appends_all ? APPENDED_BYTES_MIN : CHANGE_BYTES_MIN);
     size_t pages = paged == 0 ? 0 : paged * self->base->page_bytes + self->active.paged_bytes;
     return (bytes > least ? bytes : least) + pages;
 }
@@ -494,6 +496,7 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->is_frozen = true;
     self->known.epoch++;
     self->frozen_records = self->records;
+    self->frozen_bytes = self->bytes;
     self->frozen_expiring = self->expiring;
     self->skipped = 0;
     uint32_t values = part_values(self);
@@ -529,9 +532,9 @@ static struct smr_expiry_changes list_expiry_changes(const struct kv_store *self
         if (changes.entries == NULL)
             changes.entries = wire_alloc(2 * self->frozen.count * sizeof *changes.entries);
         if (record->old_expiry != 0)
-            changes.entries[changes.count++] = (struct smr_expiry){record->old_expiry, record->key};
+            changes.entries[changes.count++] = (struct smr_expiry_change){{record->old_expiry, record->key}, false};
         if (expiry != 0)
-            changes.entries[changes.count++] = (struct smr_expiry){expiry, record->key};
+            changes.entries[changes.count++] = (struct smr_expiry_change){{expiry, record->key}, true};
         expiring_before += (uint64_t)(record->old_expiry != 0) - (uint64_t)(expiry != 0);
     }
     changes.had_none = expiring_before == 0;
@@ -545,7 +548,7 @@ enum wire_error kv_store_save(const struct kv_store *self, struct span image)
     if (base->ops->announce_expiries != NULL)
         base->ops->announce_expiries(base->self, &changes);
     if (base->ops->announce != NULL)
-        base->ops->announce(base->self, self->frozen_records);
+        base->ops->announce(base->self, self->frozen_records, self->frozen_bytes);
     base->ops->begin(base->self);
     for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false);
          record != NULL; record = kv_tree_next(record))

@@ -44,6 +44,7 @@ struct kv_store {
     struct kv_known known;       /* with a base: finds the keys of both, and more; no part of the state */
     bool is_frozen;              /* there are some */
     uint64_t frozen_records;     /* `records` when they were frozen */
+    uint64_t frozen_bytes;       /* `bytes` at that time */
     uint64_t frozen_expiring;    /* `expiring` at that time */
     uint64_t skipped;            /* deletes in memory that scans have passed since then */
     uint64_t scanned_bytes;      /* as in struct smr_machine */

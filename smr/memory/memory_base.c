@@ -218,7 +218,7 @@ static void update_index(struct memory_base *base)
         empty(&base->expiries);
     base->has_index = changes != NULL;
     for (size_t i = 0; changes != NULL && !builds && i < changes->count; i++)
-        add_or_remove(&base->expiries, changes->entries[i]);
+        add_or_remove(&base->expiries, changes->entries[i].entry);
     for (size_t i = 0; builds && i < base->pairs.count; i++) {
         struct smr_expiry entry = {changes->time_of(buf_span(base->pairs.at[i].value)), buf_span(base->pairs.at[i].key)};
         if (entry.time_ms != 0)

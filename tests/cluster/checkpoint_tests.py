@@ -25,7 +25,7 @@ CHECKPOINTS = 3           # of each replica at least; one that catches up skips 
 ROUNDS = 3                # of killing in the middle of a checkpoint
 # What tools/docs/sizing.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
 # beside key and value; the tail of its log; so many times --checkpoint_mb; and so much more.
-LIVE_TIMES, RECORD_BYTES, CHECKPOINT_TIMES, MORE_BYTES = 4, 64, 4, 32e6
+LIVE_TIMES, RECORD_BYTES, CHECKPOINT_TIMES, MORE_BYTES = 2.5, 64, 4, 32e6
 BEHIND_TIMES = 12         # likewise, while it catches up
 PACED = ("--rate", "20000")  # writes a second at most, so that looking at STATUS takes no tail's time
 STEADY = ("--rate", "1000")  # likewise, so that whoever dies and comes back meanwhile has a core
@@ -127,7 +127,7 @@ def disk_share(cluster, found, name, tail_mb=SMALL_MB, times=CHECKPOINT_TIMES):
     """How much of what a replica may take on the disk it takes."""
     live = found[name]["kv.bytes"] + RECORD_BYTES * found[name]["kv.records"]
     bound = LIVE_TIMES * live + (tail_mb + times * SMALL_MB) * 2**20 + MORE_BYTES
-    bound += (4 * SMALL_MB + 44) * 2**20   # reserved
+    bound += (2 * SMALL_MB + 44) * 2**20 + live / 16   # reserved
     return disk_bytes(cluster, name) / bound
 
 

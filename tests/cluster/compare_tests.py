@@ -13,7 +13,7 @@ import releases
 from harness import EXIT_IDENTITY, EXIT_UNHEALTHY, run
 from lab import cluster as local
 from lab.checks import end, figure, kill, require, require_health_is_true, wait_until
-from nodes import come_back, restart, upgrade, wait_end
+from nodes import come_back, restart, state_files, upgrade, wait_end
 
 SERVERS = ("s0.0", "s0.1", "s0.2")
 MANAGERS = ("m.0", "m.1", "m.2")
@@ -263,8 +263,8 @@ def test_verify_finds_a_damaged_pair_that_no_client_reads(place):
         require([(node["node"], node["problem"]) for node in verified] ==
                 [(name, None) for name in cluster.names], verified)
         end(cluster, "s0.2")
-        state = Path(cluster.data_path("s0.2"), "state", "data.mdb")
-        state.write_bytes(state.read_bytes().replace(b"needle", b"noodle"))
+        for state in map(Path, state_files(cluster, "s0.2")):
+            state.write_bytes(state.read_bytes().replace(b"needle", b"noodle"))
         come_back(cluster, "s0.2")
         require_unverified(cluster, "s0.2 ")
         wait_until("verified after the repair", lambda: admin(cluster, "verify").status == 0)

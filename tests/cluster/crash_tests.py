@@ -26,7 +26,7 @@ STATE_RECORDS = RECORDS if IS_NIGHTLY else 2000   # 8 MB: a snapshot of them has
 VOLUME_PLACES = ("checkpoint", "tables")   # which only much data leads to
 SNAPSHOT_PLACES = ("stage", "install")  # which only one who needs a snapshot comes to
 OTHER_PLACES = ("start", "identity")    # which only a start, or the first one, leads to
-OLDER_PLACES = ("convert",)             # which only a directory of an older format leads to (upgrade_tests)
+OLDER_PLACES = ("convert", "sorted")    # which only a directory of an older format leads to (upgrade_tests)
 
 
 def places():

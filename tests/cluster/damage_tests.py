@@ -1,12 +1,16 @@
 """`salvage` saves what damage has left, and a replica rebuilds what it derives from its pairs."""
 
+import glob
 import json
+import os
 import re
 import shutil
 
+import pytest
+
 from backup_tests import admin
 from harness import EXIT_STORAGE, run
-from nodes import come_back
+from nodes import IN_LMDB, come_back, state_files
 from lab.checks import end, figure, require, wait_until
 from lab.guests import python_module
 
@@ -31,16 +35,19 @@ def fill(cluster, team):
     team.put("tick", "x")
 
 
-def harm(path, text, change=lambda data, at: data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]):
-    """Changes each place in the file that has the text."""
-    with open(path, "rb") as file:
-        data = file.read()
-    places = [found.end() - 1 for found in re.finditer(re.escape(text), data)]
-    for offset in places:
-        data = change(data, offset)
-    with open(path, "wb") as file:
-        file.write(data)
-    return len(places)
+def harm(pattern, text, change=lambda data, at: data[:at] + bytes([data[at] ^ 1]) + data[at + 1:]):
+    """Changes each place in these files that has the text, a regular expression."""
+    count = 0
+    for path in glob.glob(pattern):
+        with open(path, "rb") as file:
+            data = file.read()
+        places = [found.end() - 1 for found in re.finditer(text, data)]
+        for offset in places:
+            data = change(data, offset)
+        with open(path, "wb") as file:
+            file.write(data)
+        count += len(places)
+    return count
 
 
 def zero_page(data, offset):
@@ -48,17 +55,20 @@ def zero_page(data, offset):
     return data[:start] + bytes(PAGE) + data[start + PAGE:]
 
 
-INDEX_ENTRY = b"\x0d\0\0\0session/01500"
+# In LMDB the key's size precedes it, and in a sorted file a value of one byte follows it.
+INDEX_ENTRY = rb"\x0d\0\0\0session/01500|session/01500(?=\+)"
+both_kinds = pytest.mark.parametrize("env", [{}, IN_LMDB], ids=["sorted", "lmdb"])
 
 
-def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place):
-    with place.cluster(1, 1, 1, server_args=["--allow_admin"]) as cluster, \
+@both_kinds
+def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place, env):
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"], env=env) as cluster, \
             python_module().Client(cluster.manager_addrs) as team:
         fill(cluster, team)
         team.transact(lambda tx: tx.put("tick", next(iter(tx.pairs(prefix="session/0002", reverse=True)))[0]))
         end(cluster, "s0.0")
         sound = cluster.data_path("s0.0")
-    everything, state = {*KEYS, *(f"later/{number}" for number in range(20)), "tick"}, place.path("copy/state/data.mdb")
+    everything, state = {*KEYS, *(f"later/{number}" for number in range(20)), "tick"}, place.path("copy/state/*.*")
 
     def salvage(*more):
         """Returns what it says, and the keys that it lacks."""
@@ -88,6 +98,9 @@ def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place):
     shutil.rmtree(place.path("copy/state"))
     said, lacks = salvage()
     require(lacks <= set(KEYS) and "slots 1 to" in said, said)
+    if not env:
+        os.truncate(place.path("copy/state/data.mdb"), 0)
+        require(not salvage()[1] & set(KEYS), "sorted files without their list are lost")
     harm(state, b"image", lambda data, at: data[:at + 3] + bytes([data[at + 3] ^ 1]) + data[at + 4:])
     said, lacks = salvage()
     require(not lacks & set(KEYS) and "left out: its log" in said, said)
@@ -95,18 +108,20 @@ def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place):
         require(admin(other.manager_addrs, "restore", place.path("saved"))["partial"], "the restore hides the loss")
 
 
-def test_lone_replica_rebuilds_a_damaged_index_of_ttls(place):
+@both_kinds
+def test_lone_replica_rebuilds_a_damaged_index_of_ttls(place, env):
     """First `verify` finds the damage, and then a start does."""
-    with place.cluster(1, 1, 1, server_args=["--allow_admin"], alarms=True) as cluster, \
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"], alarms=True, env=env) as cluster, \
             python_module().Client(cluster.manager_addrs, notice=None) as team:
         fill(cluster, team)
-        state, flags = cluster.data_path("s0.0") + "/state/data.mdb", ["--manager_addrs", cluster.manager_addrs]
+        flags = ["--manager_addrs", cluster.manager_addrs]
 
         def damage_in_place():
-            with open(state, "r+b") as file:
-                for found in re.finditer(re.escape(INDEX_ENTRY), file.read()):
-                    file.seek(found.end() - 1)
-                    file.write(b"X")
+            for path in state_files(cluster, "s0.0"):
+                with open(path, "r+b") as file:
+                    for found in re.finditer(INDEX_ENTRY, file.read()):
+                        file.seek(found.end() - 1)
+                        file.write(b"X")
 
         def is_whole_again():
             end(cluster, "s0.0")

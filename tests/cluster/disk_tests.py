@@ -322,7 +322,7 @@ def away_with_a_disk_full_of_deleted_keys(place):
         for number in range(160):
             client.call(f"PUT large{number} " + "x" * 500_000)
         wait_level(cluster, "s0")
-        wait_until("saved", lambda: os.path.getsize(os.path.join(path, "state", "data.mdb")) > 70e6)
+        wait_until("saved", lambda: figure(cluster, AWAY, "state.file_bytes") > 70e6)
         generation = figure(cluster, AWAY, "acceptor.generation")
         kill(cluster, AWAY)
         resize_disk(cluster, AWAY, f"size={shutil.disk_usage(path).used + (14 << 20)}")

@@ -16,7 +16,7 @@ from nodes import come_back, flags_of, restart, upgrade, wipe
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require, wait_level, wait_until
 
-ALL_FEATURES = 0x3f7b5ff   # WIRE_FEATURES_KNOWN without WIRE_FEATURES_OF_MESSAGES
+ALL_FEATURES = 0x7f7b5ff   # WIRE_FEATURES_KNOWN without WIRE_FEATURES_OF_MESSAGES
 
 
 def this_build() -> str:
@@ -98,7 +98,7 @@ def test_released_programs_leave_the_directories_of_a_new_cluster_as_they_are(pl
         for name in ("s0.0", "m.0"):
             end(cluster, name)
             run(cluster.topology.program(name), flags_of(cluster, name), build=released).refused(
-                EXIT_IDENTITY, "format 11", "nothing in it was changed")
+                EXIT_IDENTITY, "format 12", "nothing in it was changed")
             cluster.restart(name)
         require(once(flags, "incr", "visits") == b"2\n", "another sum")
 
@@ -116,7 +116,7 @@ def test_released_server_leaves_a_directory_that_has_the_features_from_a_snapsho
         once(flags, "put", "small", "value")
         wait_level(cluster, "s0")
         kill(cluster, "s0.2")
-        run("madkv-server", flags_of(cluster, "s0.2"), build=released).refused(EXIT_IDENTITY, "format 11")
+        run("madkv-server", flags_of(cluster, "s0.2"), build=released).refused(EXIT_IDENTITY, "format 12")
 
 
 def test_released_tools_back_up_a_new_cluster(place: Place) -> None:

@@ -1,13 +1,15 @@
 """What several tests do to the nodes of a cluster."""
 
+import glob
 import json
 import os
 import shutil
 
 from harness import EXIT_OK, changed, run, say
-from lab.checks import WAIT_TIMEOUT_S, Failure, end, kill, require, wait_until
+from lab.checks import WAIT_TIMEOUT_S, Failure, end, figures_of, kill, require, wait_until
 
 SERVERS = ("s0.0", "s0.1", "s0.2")   # of a cluster with one partition of three
+IN_LMDB = {"MADKV_COMPATIBLE_WITH": "0.5.0"}   # the environment of a cluster whose pairs stay in LMDB
 GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3
 
 
@@ -19,6 +21,26 @@ def flags_of(cluster, name, directory=None, **changes):
 def run_node(cluster, name, directory=None, **changes):
     """Runs the program of a node with such flags to its end."""
     return run(cluster.topology.program(name), flags_of(cluster, name, directory, **changes))
+
+
+def sorted_files(cluster, name):
+    """The paths of a replica's sorted files."""
+    return glob.glob(os.path.join(glob.escape(cluster.data_path(name)), "state", "*.sorted"))
+
+
+def state_files(cluster, name):
+    """The paths of all files that hold a replica's state."""
+    return [os.path.join(cluster.data_path(name), "state", "data.mdb"), *sorted_files(cluster, name)]
+
+
+def is_sorted(cluster, name):
+    """Whether a server that runs has its pairs in sorted files."""
+    return "state.files" in figures_of(cluster, name)
+
+
+def wait_sorted(cluster, *names):
+    """Until these servers have."""
+    wait_until("in sorted files", lambda: all(is_sorted(cluster, name) for name in names))
 
 
 def restart(cluster, *names):

@@ -63,7 +63,7 @@ def test_released_server_cannot_join_quepaxa(place):
     released = releases.programs(releases.FORMAT_8)
     with place.cluster(managers=1, protocol=local.QUEPAXA) as cluster:
         kill(cluster, "s0.1")
-        for directory, words in ((None, "has format 11"), (place.path("fresh"), "the managers know no replica 1")):
+        for directory, words in ((None, "has format 12"), (place.path("fresh"), "the managers know no replica 1")):
             done = run("madkv-server", flags_of(cluster, "s0.1", directory, protocol=local.MULTIPAXOS), build=released)
             require(done.status != 0 and words in done.stderr, f"it ended with {done.status}: {done.stderr}")
         come_back(cluster, "s0.1")

@@ -6,14 +6,17 @@ A bit flips in the value of one key, which is in a checkpoint of every replica a
 is found by whoever reads it: a leader that is asked for it, a follower that applies a change of it.
 """
 
+import contextlib
 import os
 import shutil
+
+import pytest
 
 from chain_tests import chain_of
 from checkpoint_tests import each, figures, require_same_state, volume
 from harness import EXIT_STORAGE, say
 from inspect_tests import flip_value, inspect
-from nodes import come_back, wait_end
+from nodes import IN_LMDB, come_back, is_sorted, state_files, wait_end
 from lab import cluster as local
 from lab.checks import figure, followers, kill, require, wait_level, wait_until
 from lab.load import judged_load
@@ -25,7 +28,7 @@ KEY, VALUE = "marker", "written-before-it-was-damaged"
 
 
 def state_file(cluster, name):
-    """Where a replica keeps its state."""
+    """Where a replica keeps the image of its state, and pairs that are not in sorted files."""
     return os.path.join(cluster.data_path(name), "state", "data.mdb")
 
 
@@ -37,7 +40,8 @@ def write_past(cluster, names, slot):
         wait_until(f"{slot} beyond {had}", lambda: min(each(figures(cluster, names), slot).values()) > had, LIMIT_S)
     wait_level(cluster, "s0")
     wait_until("done with checkpoints",
-               lambda: not any(each(figures(cluster, names), "checkpoint.under_way").values()), LIMIT_S)
+               lambda: not any(held["checkpoint.under_way"] or held.get("state.merging")
+                               for held in figures(cluster, names).values()), LIMIT_S)
 
 
 def bury(cluster, client, names):
@@ -48,7 +52,11 @@ def bury(cluster, client, names):
 
 def damage(cluster, name):
     """Flips a bit of the value in the state of a replica."""
-    require(flip_value(state_file(cluster, name), VALUE.encode()) > 0, f"the value is not in {name}'s state")
+    flipped = 0
+    for path in state_files(cluster, name):
+        with contextlib.suppress(FileNotFoundError):   # it has met the first one, and set its state aside
+            flipped += flip_value(path, VALUE.encode())
+    require(flipped > 0, f"the value is not in {name}'s state")
 
 
 def wait_repaired(cluster, name, lives):
@@ -61,14 +69,15 @@ def wait_repaired(cluster, name, lives):
             "what was damaged is still there")
     require(figure(cluster, name, "acceptor.generation") == 1, f"{name} has another disk")
     found = cluster.log(name)
-    require("state/data.mdb is damaged: the checksum of a record does not fit" in found,
+    part = "a sorted file of its state" if is_sorted(cluster, name) else "state/data.mdb"
+    require(f"{part} is damaged: the checksum of a record does not fit" in found,
             f"{name} did not say what: {found}")
 
 
-def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
+def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3, env=None):
     """The victim's state is damaged while it is down, and once more while it runs."""
     names = [f"s0.{replica}" for replica in range(protocol_rf)]
-    with place.cluster(managers=1, rf=protocol_rf, server_args=SMALL, protocol=protocol) as cluster:
+    with place.cluster(managers=1, rf=protocol_rf, server_args=SMALL, protocol=protocol, env=env or {}) as cluster:
         client = cluster.client()
         with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             bury(cluster, client, names)
@@ -76,7 +85,8 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
             damaged_ns = kill(cluster, victim)
             damage(cluster, victim)
             found = inspect(cluster.data_path(victim), EXIT_STORAGE)
-            require(found["damage"][0]["file"] == "state/data.mdb", f"madkv-inspect found {found['damage']}")
+            require(found["damage"][0]["file"].endswith("/data.mdb" if env else ".sorted"),
+                    f"madkv-inspect found {found['damage']}")
             cluster.restart(victim)
             require(client.call(f"SWAP {KEY} {VALUE}", timeout_s=LIMIT_S) == [f"SWAP {KEY} {VALUE}"],
                     "a wrong answer")
@@ -112,6 +122,10 @@ def test_leader_with_a_damaged_state_is_repaired_from_the_others(place):
 def test_follower_with_a_damaged_state_is_repaired_from_the_others(place):
     """It applies a change of what is damaged."""
     repair(place, lambda cluster: followers(cluster, "s0")[0])
+
+
+def test_follower_with_a_damaged_state_in_lmdb_is_repaired_from_the_others(place):
+    repair(place, lambda cluster: followers(cluster, "s0")[0], env=IN_LMDB)
 
 
 def test_follower_of_five_with_a_damaged_state_is_repaired_from_the_others(place):
@@ -189,9 +203,10 @@ def free_many_pages(cluster, client, name):
         order_checkpoint(cluster, name)
 
 
-def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
-    """A child process finds it before anything is read: no loop of ends, but one line and a new state."""
-    with place.cluster(managers=1, server_args=["--allow_admin"]) as cluster:
+@pytest.mark.parametrize("env", [{}, IN_LMDB], ids=["sorted", "lmdb"])
+def test_state_that_is_cut_short_is_set_aside_at_the_start(place, env):
+    """The start finds it before anything is read: no loop of ends, but one line and a new state."""
+    with place.cluster(managers=1, server_args=["--allow_admin"], env=env) as cluster:
         client = cluster.client()
         require(client.call(f"PUT {KEY} {VALUE}") == [f"PUT {KEY} not_found"], "a wrong answer")
         for i in range(4):
@@ -200,7 +215,7 @@ def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
         wait_level(cluster, "s0")
         order_checkpoint(cluster, victim)
         kill(cluster, victim)
-        state = state_file(cluster, victim)
+        state = max(state_files(cluster, victim), key=os.path.getsize)
         os.truncate(state, os.path.getsize(state) // 2 // PAGE * PAGE)
         require(inspect(cluster.data_path(victim), EXIT_STORAGE)["damage_count"] > 0, "no damage")
         come_back(cluster, victim)

@@ -307,7 +307,7 @@ def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(plac
             cluster.restart("s0.2")
             flags = changed(cluster.topology.flags("s0.1", cluster.data_path("s0.1")),
                             peer_addrs=",".join(cluster.topology.p2p_address(name) for name in ("s0.0", "s0.2")))
-            run("madkv-server", flags, build=old).refused(EXIT_IDENTITY, "format 11")
+            run("madkv-server", flags, build=old).refused(EXIT_IDENTITY, "format 12")
             shutil.rmtree(cluster.data_path("s0.1"))
             cluster.restart("s0.1", build=old)
             wait_until("asking in vain",

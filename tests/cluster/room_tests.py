@@ -18,6 +18,7 @@ from backup_tests import admin
 from checkpoint_tests import SMALL
 from disk_tests import on_small_disks
 from harness import IS_NIGHTLY, say
+from nodes import IN_LMDB
 from space_tests import bad_disks, take_all_space
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
@@ -137,14 +138,15 @@ def draw_step(user, has_disks):
 
 @pytest.mark.parametrize("seed", seeds())
 def test_full_cluster_has_a_way_out(place, seed):
-    """In one run of three the largest size of a file binds, as the state's map does on a large disk."""
+    """In one run of three the pairs stay in LMDB, and the largest size of a file binds, as its map does on a large disk."""
     rng = random.Random(seed)
     megabytes, has_disks = rng.randrange(70, 130), seed % 3 != 0
     replicas, protocol = 3 if seed % 2 == 0 else 1, rng.choice(PROTOCOLS)
     flags = rng.choice(([], SMALL)) if has_disks else SMALL
     before = [] if has_disks else ["prlimit", f"--fsize={megabytes << 20}"]
     say(f"{replicas} of {protocol}, {megabytes} MB, {flags} {before}")
-    with place.cluster(1, 1, replicas, protocol=protocol, server_args=flags, before=before) as cluster, \
+    with place.cluster(1, 1, replicas, protocol=protocol, server_args=flags, before=before,
+                       env={} if has_disks else IN_LMDB) as cluster, \
             on_small_disks(cluster, cluster.servers if has_disks else [], f"size={megabytes}m,mode=700"):
         user = User(cluster, rng)
         steps = [("fill", rng.choice(SIZES)), *(draw_step(user, has_disks) for _ in range(STEPS)),
@@ -200,8 +202,9 @@ def test_crash_right_after_a_checkpoint_costs_no_snapshot(place, protocol):
 
 
 def test_gaps_take_the_values_that_fit_them(place):
-    """After deletes a full disk takes values like the deleted ones again, and refuses larger ones. `status` warns."""
-    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):
+    """After deletes a full LMDB takes values like the deleted ones again, and refuses larger ones. `status` warns."""
+    with place.cluster(1, 1, 1, server_args=SMALL, env=IN_LMDB) as cluster, \
+            on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):
         user = User(cluster, random.Random(1))
         user.fill(20000)
         user.delete(0.5)
@@ -211,19 +214,34 @@ def test_gaps_take_the_values_that_fit_them(place):
             """Some seconds after the deletes the log gives space back, which has to be filled, too."""
             user.fill(1 << 20)
             status = cluster.status()
-            return (status["healthy"] and [notice["notice"] for notice in status["notices"]] == ["disk_fills"]
+            return (status["healthy"]
+                    and [notice["notice"] for notice in status["notices"]] == ["disk_fills", "way_back_open"]
                     and 20000 <= figure(cluster, "s0.0", "state.value_bytes_max") < 1 << 20)
         wait_until("warned, with the size of the gaps", fill_until_warned)
         user.patient.put_many({f"again/{number}": bytes(20000) for number in range(500)})
         require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
 
 
-def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place):
+def test_deletes_make_room_for_values_of_any_size(place):
+    """Sorted files have no gaps, so nearly all that was deleted can be written again."""
+    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):
+        user = User(cluster, random.Random(1))
+        user.fill(20000)
+        full = sum(user.sizes.values())
+        user.delete(0.5)
+        for number in range((full - sum(user.sizes.values())) * 3 // 4 >> 20):
+            user.patient.put(f"again/{number}", bytes(1 << 20))
+        user.require_pairs()
+        require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
+
+
+@pytest.mark.parametrize("file", ["state/data.mdb", ".sorted"])
+def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place, file):
     """The disk calls much space free. Deletes go on, and all is well again once the quota is raised."""
     disks = bad_disks(place)
     with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
         user = User(cluster, random.Random(1))
-        disks.tell("s0.0", "write fail=EDQUOT file=state/data.mdb")
+        disks.tell("s0.0", f"write fail=EDQUOT file={file}")
         user.fill(100000)
         require("a checkpoint has failed" in cluster.log("s0.0"), "the log does not tell")
         cluster.wait_for("told", lambda status: "checkpoint_fails" in [each["problem"] for each in status["problems"]])

@@ -2,11 +2,13 @@
 
 import random
 
+import pytest
+
 import releases
 from backup_tests import admin, dump, restored
 from checkpoint_tests import SMALL
 from harness import run
-from nodes import come_back, upgrade, wait_end
+from nodes import IN_LMDB, come_back, upgrade, wait_end
 from space_tests import bad_disks
 from lab import cluster as local
 from lab.checks import Place, end, figure, kill, require, wait_level
@@ -46,10 +48,11 @@ class Writer:
         require(found == self.pairs, f"{what} has other pairs")
 
 
-def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place) -> None:
+@pytest.mark.parametrize("env", [{}, IN_LMDB], ids=["sorted", "lmdb"])
+def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place, env: dict[str, str]) -> None:
     """The replica is alone, so no peer can make up for what it loses."""
     disks = bad_disks(place)
-    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks, env=env) as cluster:
         writer = Writer(cluster)
         writer.write(PAIRS)
         for turn, point in enumerate(("checkpoint.part:2", "checkpoint.before:2", "merge.step", "merge.step:2",

@@ -5,12 +5,14 @@ import os
 import random
 import shutil
 
+import pytest
+
 from backup_tests import admin, dump, restored
 from checkpoint_tests import CHECKPOINT_TIMES, MORE_BYTES, SMALL, SMALL_MB, figures
 from disk_tests import on_small_disks
 from harness import Skip, run
 from move_tests import AT_ONCE, is_taken
-from nodes import SERVERS, come_back, die_at
+from nodes import IN_LMDB, SERVERS, come_back, die_at, wait_sorted
 from partition_tests import fill
 from replace_tests import order
 from lab import cluster as local, partitioning
@@ -58,14 +60,15 @@ def take_all_space(cluster: local.Cluster, name: str) -> None:
             filler.write(bytes(4096))
 
 
-def test_replica_gives_space_back_after_deletes_while_it_serves(place: Place) -> None:
+@pytest.mark.parametrize("env", [{}, IN_LMDB], ids=["sorted", "lmdb"])
+def test_replica_gives_space_back_after_deletes_while_it_serves(place: Place, env: dict[str, str]) -> None:
     """No command is needed for it. A backup afterwards has all that was kept."""
-    with place.cluster(1, 1, 1, server_args=SMALL) as cluster:
+    with place.cluster(1, 1, 1, server_args=SMALL, env=env) as cluster:
         kept = [line for line in large_pairs(fill(cluster, PAIRS, VALUE_BYTES)) if line.startswith("PUT pair0 ")]
         require(page_bytes(cluster) > EMPTY_BYTES, "the replica is small already")
         with judged_load(place, cluster, clients=1, fresh=0.3) as load:
             delete(cluster, range(1, PAIRS))
-            wait_until("compacted", lambda: COMPACTED in cluster.log("s0.0"))
+            wait_until("compacted", lambda: not env or COMPACTED in cluster.log("s0.0"))
             load.wait(CALLS)
         wait_until("small", lambda: page_bytes(cluster) < EMPTY_BYTES)
         admin(cluster.manager_addrs, "backup", place.path("backup"))
@@ -75,7 +78,7 @@ def test_replica_gives_space_back_after_deletes_while_it_serves(place: Place) ->
 def test_compaction_survives_a_failing_disk_and_power_loss_at_each_step(place: Place) -> None:
     """The replica is alone, so no peer can make up for what it loses."""
     disks = bad_disks(place)
-    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks, env=IN_LMDB) as cluster:
         fill(cluster, PAIRS, VALUE_BYTES)
         disks.tell("s0.0", "sync fail=EIO file=state/making/data.mdb")
         delete(cluster, range(KEPT, PAIRS))
@@ -113,9 +116,10 @@ def test_log_shrinks_again_after_checkpoints_fell_behind(place: Place) -> None:
 def test_writes_slow_down_while_a_checkpoint_stalls(place: Place) -> None:
     """They pass half of the limit of unsaved changes, and none is refused."""
     disks = bad_disks(place)
-    with place.cluster(1, 1, 1, disks=disks) as cluster:
+    with place.cluster(1, 1, 1, server_args=["--memory_mb", "1024"], disks=disks) as cluster:
+        wait_sorted(cluster, "s0.0")
         disks.tell("s0.0", "sync delay=3600000 file=state/data.mdb")
-        before = fill(cluster, 80, VALUE_BYTES)  # each counts twice: in memory, and as the pages that save it
+        before = fill(cluster, 140, VALUE_BYTES)
         require(figure(cluster, "s0.0", "applier.write_gap_us") > 0, "STATUS shows no back-pressure")
         require("applier.pressures" not in figures(cluster, ["s0.0"])["s0.0"], "writes were refused")
         disks.tell("s0.0")
@@ -156,8 +160,9 @@ def test_managers_on_full_disks_take_orders_and_register_a_new_disk(place: Place
 
 
 def test_split_is_undone_into_the_space_that_it_freed(place: Place) -> None:
-    """The disk alone has too little space for the pairs that come back."""
-    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=120m,mode=700"):
+    """The disk alone has too little space for the pairs that come back to LMDB's file."""
+    with place.cluster(1, 1, 1, server_args=SMALL, env=IN_LMDB) as cluster, \
+            on_small_disks(cluster, ["s0.0"], "size=120m,mode=700"):
         before = fill(cluster, PAIRS, VALUE_BYTES)
         partitioning.change(cluster, 2, "--without_tags")
         moved = figure(cluster, "s1.0", "kv.bytes")

@@ -16,7 +16,7 @@ import releases
 from access_tests import require_refused
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from keys_tests import call
-from nodes import come_back, die_at, flags_of, run_node
+from nodes import come_back, die_at, flags_of, run_node, wait_sorted
 from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
 from lab.checks import figure, require, wait_level, wait_until
 from lab.load import judged_load
@@ -121,6 +121,8 @@ def test_directories(place, name, release):
                 require_features(cluster, *FEATURES[name])
             with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
+            wait_sorted(cluster, *cluster.servers)
+            made.require_pairs(cluster.client())
     for node in cluster.names:
         run("madkv-inspect", [place.path(f"cluster/data/{node}")]).succeeded()
 

@@ -87,7 +87,7 @@ def test_release_starts_by_the_stored_flags_until_the_setting_is_removed(place: 
         replace(cluster, "s0.0", this_build())
         wait_features(cluster, "s0.0", ALL_FEATURES)
         end(cluster, "s0.0")
-        run("madkv-server", flags_of(cluster, "s0.0"), build=released).refused(EXIT_IDENTITY, "format 11")
+        run("madkv-server", flags_of(cluster, "s0.0"), build=released).refused(EXIT_IDENTITY, "format 12")
 
 
 def test_last_replica_without_the_setting_closes_the_way_back(place: Place) -> None:

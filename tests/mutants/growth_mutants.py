@@ -10,8 +10,8 @@ EXPIRING = "server/store/kv_expiring.c"
 
 GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
     ("older programs get an expiry index", WRITE, "WIRE_RECORD_FORMAT_EXPIRIES", "0", "unit-expiries"),
-    ("older programs get hashes of heads", "actors/storage/base.c", "WIRE_RECORD_FORMAT_EXPIRIES", "0",
-     "unit-expiries"),
+    ("older programs get hashes of heads", "actors/storage/tree/base_txn.c", "WIRE_RECORD_FORMAT_EXPIRIES",
+     "0", "unit-expiries"),
     ("key is indexed twice during a build", WRITE, "if (list->is_whole ||", "if (true ||", "unit-expiries"),
     ("merge keeps outdated entries", WRITE, "code == 0 && is_odd", "code == 0", "unit-expiries"),
     ("index outlives its state", WRITE, "delete_block(self, 0, 0);", "delete_block(self, 0, 1);", "unit-expiries"),

@@ -1,6 +1,7 @@
 """Mutants of storage and its back-pressure, and of threads and sockets. See mutants.py."""
 
 RUNS, MERGE, COMPACTION = (f"actors/storage/{name}.c" for name in ("base_runs", "base_merge", "compaction"))
+TXN = "actors/storage/tree/base_txn.c"
 ROOM, FETCH = "smr/applier/applier_room.c", "smr/snapshot/fetch.c"
 
 STORAGE_MUTANTS: list[tuple[str, ...]] = [
@@ -13,7 +14,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("runs: filter clears all runs at once", "actors/storage/runs/run_filter.c",
      "read_cell(self, cell) & ~runs_bit(run)", "0", "unit-runs"),
     ("runs: unfinished run stays in the copy", RUNS,
-     "        compaction_note(&self->compaction, COMPACTION_RUNS, database_span(key), 0);\n", "", "unit-runs"),
+     "base_delete_from_runs(self, cursor, database_span(key))", "mdb_cursor_del(cursor, 0)", "unit-runs"),
     ("runs: dense changes go into a run", RUNS,
      "if (cost <= budget) {", "if (false) {", "unit-runs"),
     ("runs: scattered changes go into the tree", RUNS,
@@ -40,13 +41,13 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("merge: step has no end", MERGE,
      " && bytes < bytes_max;", ";", "unit-runs"),
     ("merge: tree keeps its old value", MERGE,
-     "self->code = base_put_record(self, self->runs.tree, key, value, 0);", "self->code = 0;", "unit-runs"),
+     "base_put_record(self, self->current, key, value, BASE_ANYWHERE);", "", "unit-runs"),
     ("merge: deleted copies are not verified", MERGE,
      "if (stored_key.size > RUNS_NUMBER_BYTES)", "if (false)", "unit-runs"),
     ("merge: copy keeps what left the runs", MERGE,
-     "    compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, 0);\n", "", "unit-runs"),
-    ("merge: copy lacks what came into the tree", MERGE,
-     "    compaction_note(&self->compaction, COMPACTION_TREE, key, value.size);\n", "", "unit-runs"),
+     "base_delete_from_runs(self, cursor, stored_key)", "mdb_cursor_del(cursor, 0)", "unit-runs"),
+    ("merge: copy lacks what came into the tree", TXN,
+     "    note_change(self, table, key, value.size);\n", "", "unit-runs"),
     ("merge: meets an unfinished run", MERGE,
      "    base_drop_unfinished(self);\n", "", "unit-runs"),
     ("reserve: checkpoint does not count its space", "actors/storage/base_room.c",

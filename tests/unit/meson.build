@@ -10,6 +10,7 @@ if only_threads
 endif
 subdir('wire')
 subdir('format')
+subdir('sorted')
 subdir('smr')
 subdir('manager')
 subdir('check')

@@ -90,6 +90,7 @@ void inspect_write_json(const struct inspect_report *report, struct wire_writer 
     write_state(&json, report);
     write_file(&json, "log_file", &report->log);
     write_file(&json, "state_file", &report->state);
+    json_known_member(&json, "sorted_bytes", report->is_sorted, report->sorted_bytes);
     write_damage(&json, report);
     json_close(&json, '}');
     wire_write_raw(out, span_text("\n"));

@@ -1,7 +1,7 @@
 # madkv-inspect looks at a directory with the records of wire/ and the image of smr/, not through the
 # store, which would write.
 inspect_lib = static_library('inspect', files(
-  'guard.c', 'json.c', 'log.c', 'look.c', 'state.c', 'tables.c', 'text.c',
+  'files.c', 'guard.c', 'json.c', 'log.c', 'look.c', 'state.c', 'tables.c', 'text.c',
 ), include_directories: root_inc, dependencies: [actors_dep, server_dep, client_line_dep, lmdb_dep])
 inspect_dep = declare_dependency(link_with: inspect_lib, include_directories: root_inc,
                                  dependencies: [actors_dep, server_dep, client_line_dep, lmdb_dep])

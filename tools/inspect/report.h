@@ -9,11 +9,12 @@
 #include "wire/log/record.h"
 
 #define INSPECT_TEXT_BYTES 320
+#define INSPECT_FILE_BYTES 32
 #define INSPECT_DAMAGE_MAX 100 /* more damage is counted, not described */
 
 /* Something that is not as it was written. */
 struct inspect_damage {
-    const char *file;              /* data.mdb or state/data.mdb */
+    char file[INSPECT_FILE_BYTES]; /* data.mdb, state/data.mdb or a sorted file */
     wire_slot slot;                /* of a log record; 0: it is no log record */
     char what[INSPECT_TEXT_BYTES]; /* what is wrong */
     const char *advice;            /* what to do */
@@ -75,6 +76,8 @@ struct inspect_report {
 
     struct inspect_file log;   /* data.mdb */
     struct inspect_file state; /* state/data.mdb */
+    bool is_sorted;            /* the pairs are in sorted files, ... */
+    uint64_t sorted_bytes;     /* ... whose records take so many */
 
     struct inspect_damage damage[INSPECT_DAMAGE_MAX]; /* the first ones */
     uint64_t damage_count;                            /* all of them */
@@ -120,10 +123,14 @@ bool inspect_walk(struct inspect_report *report, const struct inspect_tables *ta
 bool inspect_get(struct inspect_report *report, const struct inspect_tables *tables,
                  const char *table, const char *key, struct span *value);
 
-/* --- log.c, state.c --------------------------------------------------------------------------- */
+/* --- log.c, state.c, files.c ------------------------------------------------------------------- */
 
 void inspect_log(struct inspect_report *report, const struct inspect_tables *tables);
 void inspect_state(struct inspect_report *report, const struct inspect_tables *tables);
+/* A pair that counts; its value may be damaged. */
+void inspect_take_pair(struct inspect_report *report, struct span key, struct span value, bool is_sound);
+/* stored: the list of sorted files. */
+void inspect_files(struct inspect_report *report, struct span stored);
 /* What only both together tell. */
 void inspect_compare(struct inspect_report *report);
 

@@ -1,6 +1,6 @@
 /* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/storage/base.h).
  * Which of two tables holds the pairs a record says; in the other one a snapshot may have been on
- * its way. Runs may lie above that table (actors/storage/runs/runs.h). */
+ * its way. Runs may lie above that table (actors/storage/runs/runs.h). Or a list names sorted files (files.c). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -8,6 +8,7 @@
 #include "actors/storage/base.h"
 #include "actors/storage/database.h"
 #include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/files/files.h"
 #include "actors/storage/runs/runs.h"
 #include "actors/storage/records/state_record.h"
 #include "client/cli/line.h"
@@ -63,20 +64,24 @@ static bool has_expired(const struct inspect_report *report, struct span stored)
     return expiry != 0 && expiry <= report->log_time_ms;
 }
 
+void inspect_take_pair(struct inspect_report *report, struct span key, struct span value, bool is_sound)
+{
+    report->pair_count++;
+    report->pair_bytes += key.size + value.size;
+    if (is_sound && report->calls != NULL && report->identity.group != WIRE_GROUP_MANAGERS && !has_expired(report, value))
+        write_call(report, key, kv_value_of(value));
+}
+
 /* Keys are their owners' business: damage names a place, not a key. */
 static void visit_pair(struct inspect_report *report, const struct inspect_tables *tables, struct span key,
                        struct span record)
 {
     (void)tables;
     struct span value;
-    report->pair_count++;
-    report->pair_bytes += key.size + record.size;
-    if (open_record(key, record, &value)) {
-        report->pair_bytes -= record.size - value.size;
-        if (report->calls != NULL && report->identity.group != WIRE_GROUP_MANAGERS && !has_expired(report, value))
-            write_call(report, key, kv_value_of(value));
+    bool is_sound = open_record(key, record, &value);
+    inspect_take_pair(report, key, is_sound ? value : record, is_sound);
+    if (is_sound)
         return;
-    }
     char what[INSPECT_TEXT_BYTES];
     snprintf(what, sizeof what,
              "pair %" PRIu64 " of the state, its key %zu bytes: the checksum does not fit",
@@ -184,6 +189,16 @@ static void walk_with_runs(struct inspect_report *report, const struct inspect_t
         note(report, stopped != NULL ? stopped : "the runs of the state cannot be read");
 }
 
+static void read_list(struct inspect_report *report, struct span record)
+{
+    struct span list;
+    report->state.whole = open_record(span_text(FILES_NAME), record, &list);
+    if (report->state.whole)
+        inspect_files(report, list);
+    else
+        note(report, "the list of sorted files: the checksum does not fit");
+}
+
 void inspect_state(struct inspect_report *report, const struct inspect_tables *tables)
 {
     struct span record;
@@ -194,6 +209,10 @@ void inspect_state(struct inspect_report *report, const struct inspect_tables *t
     if (inspect_get(report, tables, "meta", "image", &record))
         read_image(report, record);
     const char *tree = current_table(report, tables);
+    if (inspect_get(report, tables, "meta", FILES_NAME, &record)) {
+        read_list(report, record);
+        return;
+    }
     if (inspect_get(report, tables, "meta", RUNS_NAME, &record))
         walk_with_runs(report, tables, tree);
     else

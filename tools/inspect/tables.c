@@ -30,7 +30,8 @@ const char *inspect_advice_on(const struct inspect_report *report,
 void inspect_note_file(struct inspect_report *report, const char *file, const char *what,
                        const char *advice)
 {
-    struct inspect_damage damage = {.file = file, .advice = advice};
+    struct inspect_damage damage = {.advice = advice};
+    snprintf(damage.file, sizeof damage.file, "%s", file);
     snprintf(damage.what, sizeof damage.what, "%s", what);
     inspect_note(report, &damage);
 }

@@ -167,6 +167,7 @@ void inspect_write_text(const struct inspect_report *report, FILE *out)
     write_state(report, out);
     write_file(&report->log, "data.mdb", out);
     write_file(&report->state, "state", out);
+    write_file(&(struct inspect_file){.there = report->is_sorted, .bytes = report->sorted_bytes}, "sorted", out);
     begin(out, "checked");
     fprintf(out,
             "%" PRIu64 " log records, %" PRIu64 " pairs, identity, hard state, checkpoint: %s\n",

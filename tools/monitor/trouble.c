@@ -390,6 +390,14 @@ static bool replica_has_little_room(const struct subject *of, char text[PICTURE_
            say(text, "%s has room for only %s more", of->name, words_bytes(bytes, room));
 }
 
+static bool replica_lacks_room_to_convert(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char bytes[WORDS_BYTES];
+    struct picture_number lacks = picture_figure(of->replica, "state.conversion_lacks_bytes");
+    return lacks.known && say(text, "%s needs %s more to convert its state to sorted files",
+                              of->name, words_bytes(bytes, lacks));
+}
+
 static bool replica_waits_for_disk(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char age[WORDS_BYTES];

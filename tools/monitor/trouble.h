@@ -117,6 +117,8 @@
       "finish the upgrade: replace its program, and restart it")                                   \
     X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \
       "start all its replicas with this version once")                                             \
+    X(CONVERSION_WAITS, "conversion_waits", true, replica_lacks_room_to_convert,                   \
+      "free that much on its disk; it serves as before, and goes on by itself")                    \
     X(WAY_BACK_OPEN, "way_back_open", false, way_back_is_open,                                     \
       "to end the upgrade, restart all nodes without compatible_with")                             \
     X(WAY_BACK_AT_RISK, "way_back_at_risk", true, replica_may_close_way_back,                      \

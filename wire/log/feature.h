@@ -41,7 +41,8 @@
     X(RANGES, 23)   /* reverse scans; ranges, and over 64 keys, in a CHECK (wire/kv/range.h) */    \
     X(HOT_KEYS,                                                                                    \
       24) /* reservations (wire/kv/deal.h); writes with a predecessor (wire/log/batch.h) */        \
-    X(ONLY_VOTER, 25) /* replica 0 gets a new disk amid a change (smr/keeper/only_voter.c) */
+    X(ONLY_VOTER, 25) /* replica 0 gets a new disk amid a change (smr/keeper/only_voter.c) */      \
+    X(SORTED, 26)     /* of servers: states move into sorted files (actors/storage/base.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),

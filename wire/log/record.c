@@ -112,6 +112,8 @@ unsigned wire_record_format(struct span bytes)
 
 uint8_t wire_record_format_for(uint64_t features)
 {
+    if ((features & ~(uint64_t)WIRE_FEATURES_FORMAT_11) != 0)
+        return WIRE_RECORD_FORMAT_SORTED;
     if ((features & ~(uint64_t)WIRE_FEATURES_FORMAT_10) != 0)
         return WIRE_RECORD_FORMAT_ONLY_VOTER;
     if ((features & ~(uint64_t)WIRE_FEATURES_FORMAT_9) != 0)

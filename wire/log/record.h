@@ -51,8 +51,11 @@
 #define WIRE_RECORD_FORMAT_ONLY_VOTER 11
 /* The state may have an expiry index, and records with a hash of their head (actors/storage/base.h). */
 #define WIRE_RECORD_FORMAT_EXPIRIES 11
+/* Likewise for programs of commit 8f2b7e6: a note of a feature above bit 25 brings this one. The state's pairs may be in sorted
+ * files (actors/storage/sorted/README.md). */
+#define WIRE_RECORD_FORMAT_SORTED 12
 /* The highest format that this program reads. */
-#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_ONLY_VOTER
+#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_SORTED
 
 /* The format that the identity record needs before the log notes these features (wire/log/feature.h). */
 uint8_t wire_record_format_for(uint64_t features);

@@ -1,13 +1,10 @@
 /* Brings the state into memory after a start, while the replica serves. Thread: `main`. */
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "actors/os/clock.h"
 #include "actors/storage/base_private.h"
-#include "wire/cli/memory.h"
 
 #define MAP_STEP_BYTES ((ptrdiff_t)4 << 20)
 #define MAP_AHEAD_LIMIT (200 * WIRE_MS)
@@ -57,6 +54,8 @@ static void map_ahead(const struct base *self)
 
 void base_map_ahead(struct base *self)
 {
+    if (self->is_sorted)
+        return;
     pthread_mutex_lock(&self->view_lock);
     map_ahead(self);
     pthread_mutex_unlock(&self->view_lock);
@@ -65,38 +64,54 @@ void base_map_ahead(struct base *self)
 /* --- the page cache --------------------------------------------------------------------------- */
 
 /* Reading the last byte waits for the piece. Returns false at the end of the file. */
-static bool read_piece(struct base *self, int file)
+static bool read_piece(struct base_warming *self, int file)
 {
     uint8_t last;
-    for (int i = 0; i < PIECE_BYTES / ADVICE_BYTES; i++, self->warmed_bytes += ADVICE_BYTES)
-        posix_fadvise(file, (off_t)self->warmed_bytes, ADVICE_BYTES, POSIX_FADV_WILLNEED);
-    return self->warmed_bytes < atomic_load(&self->extent) &&
-           pread(file, &last, 1, (off_t)self->warmed_bytes - 1) == 1;
+    for (int i = 0; i < PIECE_BYTES / ADVICE_BYTES; i++, self->offset += ADVICE_BYTES)
+        posix_fadvise(file, (off_t)self->offset, ADVICE_BYTES, POSIX_FADV_WILLNEED);
+    self->bytes += PIECE_BYTES;
+    return pread(file, &last, 1, (off_t)self->offset - 1) == 1;
 }
 
-/* It opens the file by itself, and so takes no lock: a thread that meets damage keeps its locks, and
- * relies on `main` to start the process again. */
+static void add_id(void *ids, uint64_t id)
+{
+    wire_write_raw(ids, span_of(&id, sizeof id));
+}
+
+/* It opens the files by itself, and so takes no lock: a thread that meets damage keeps its locks, and
+ * relies on `main` to start the process again. First comes data.mdb, and then the sorted files that
+ * were there at the start. Those that came later are in the cache already. */
 static bool read_pieces(struct base *self)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/data.mdb", self->path);
-    const int file = open(path, O_RDONLY | O_CLOEXEC);
-    bool has_more = file >= 0;
+    struct base_warming *warming = &self->warming;
+    char name[FOLDER_NAME_BYTES] = "data.mdb";
+    if (warming->bytes == 0)
+        folder_list(&self->files.folder, add_id, &warming->ids);
+    const uint64_t *ids = (const void *)warming->ids.data;
+    if (warming->file > 0)
+        folder_name(ids[warming->file - 1], name);
+    const int file = openat(self->files.folder.directory, name, O_RDONLY | O_CLOEXEC);
+    bool has_more = true;
     for (int i = 0; i < STEP_PIECES && has_more; i++)
-        has_more = read_piece(self, file);
+        has_more = read_piece(warming, file);
     if (file >= 0)
         close(file);
-    return has_more;
+    warming->offset = has_more ? warming->offset : 0;
+    return has_more || warming->file++ < warming->ids.size / sizeof *ids;
 }
 
-/* A quarter of the memory is left to the process itself. A file may have free pages, so only its
+/* A quarter of the memory is left to the process itself. data.mdb may have free pages, so only its
  * pairs have to fit. */
-bool base_warm(struct base *self)
+bool base_warm(struct base *self, uint64_t memory_bytes)
 {
-    const uint64_t room = memory_limit() / 4 * 3;
-    const bool fits = atomic_load(&self->pairs) <= room && self->warmed_bytes < room;
+    const uint64_t room = memory_bytes / 4 * 3;
+    const uint64_t bytes = atomic_load(self->is_sorted ? &self->files.file_bytes : &self->pairs);
+    const bool fits = bytes <= room && (self->is_sorted || self->warming.bytes < room);
     const bool has_more = fits && read_pieces(self);
-    if (!has_more)
+    if (!has_more) {
         page_cache_set_short(&self->cache, !fits);
+        wire_writer_free(&self->warming.ids);
+        self->warming = (struct base_warming){0};
+    }
     return has_more;
 }

@@ -10,7 +10,6 @@
 
 #include "actors/os/crash.h"
 #include "actors/storage/base_private.h"
-#include "wire/cli/say.h"
 
 enum {
     BLOCK_BYTES = 1984, /* two blocks fill a page */
@@ -23,28 +22,20 @@ enum {
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-/* Appending leaves full pages behind, but works only behind the last key. */
 static void put_block(struct base *self, uint32_t run, uint32_t block, struct wire_writer *bytes)
 {
     uint8_t room[EXPIRY_KEY_BYTES];
     struct span key = expiry_block_key(run, block, room);
     struct span value = wire_writer_span(bytes);
     base_room_note_change(&self->room, key, value, 0);
-    compaction_note(&self->compaction, COMPACTION_EXPIRIES, key, value.size);
-    if (self->code == 0)
-        self->code = base_put_record(self, self->tables[EXPIRIES], key, value, MDB_APPEND);
-    if (self->code == MDB_KEYEXIST)
-        self->code = base_put_record(self, self->tables[EXPIRIES], key, value, 0);
+    base_put_record(self, EXPIRIES, key, value, BASE_MAYBE_LAST);
     wire_writer_clear(bytes);
 }
 
 static void delete_block(struct base *self, uint32_t run, uint32_t block)
 {
     uint8_t room[EXPIRY_KEY_BYTES];
-    struct span key = expiry_block_key(run, block, room);
-    compaction_note(&self->compaction, COMPACTION_EXPIRIES, key, 0);
-    if (self->code == 0)
-        self->code = base_delete_record(self, self->tables[EXPIRIES], key);
+    base_delete_record(self, EXPIRIES, expiry_block_key(run, block, room));
 }
 
 static void put_list(struct base *self, const struct expiry_list *list)
@@ -80,22 +71,18 @@ static void end_block(struct base *self, struct expiry_run *run, struct wire_wri
     wire_writer_free(block);
 }
 
-static int compare_entries(const void *one, const void *other)
-{
-    return smr_expiry_compare(*(const struct smr_expiry *)one, *(const struct smr_expiry *)other);
-}
-
 /* It leaves out the keys that the index does not cover yet. */
-static void add_run(struct base *self, struct expiry_list *list, struct smr_expiry *entries,
+static void add_run(struct base *self, struct expiry_list *list, struct smr_expiry_change *changes,
                     size_t count)
 {
     struct wire_writer block = {0};
     struct expiry_run *run = push_run(list, 0);
     if (count > 0)
-        qsort(entries, count, sizeof *entries, compare_entries);
+        qsort(changes, count, sizeof *changes, smr_expiry_compare_changes);
     for (size_t i = 0; i < count; i++)
-        if (list->is_whole || span_compare(entries[i].key, span_of(list->key, list->key_size)) <= 0)
-            append(self, run, &block, entries[i]);
+        if (list->is_whole ||
+            span_compare(changes[i].entry.key, span_of(list->key, list->key_size)) <= 0)
+            append(self, run, &block, changes[i].entry);
     end_block(self, run, &block);
     list->count -= run->end == 0;
 }
@@ -163,7 +150,7 @@ static int build_some(struct base *self, MDB_txn *reader, struct expiry_list *li
 {
     struct runs_cursor cursor;
     size_t pairs_max = self->merge.step_bytes / PAIR_BYTES;
-    struct smr_expiry *entries = wire_calloc(pairs_max, sizeof *entries);
+    struct smr_expiry_change *entries = wire_calloc(pairs_max, sizeof *entries);
     size_t count = 0;
     int code =
         runs_cursor_open(&cursor, &self->runs, reader, span_of(list->key, list->key_size), true);
@@ -171,8 +158,9 @@ static int build_some(struct base *self, MDB_txn *reader, struct expiry_list *li
         struct span key = cursor.heap[0].key;
         struct smr_weight weight =
             base_weigh_record(self, key, database_span(cursor.heap[0].record));
-        entries[count] = (struct smr_expiry){self->expiry.time_of(smr_weight_head(&weight)), key};
-        count += entries[count].time_ms != 0;
+        entries[count].entry =
+            (struct smr_expiry){self->expiry.time_of(smr_weight_head(&weight)), key};
+        count += entries[count].entry.time_ms != 0;
         bytes += PAIR_BYTES + key.size + weight.bytes;
         list->key_size = key.size;
         memcpy(list->key, key.data, key.size);
@@ -205,13 +193,6 @@ static void write_step(struct base *self, struct expiry_list *list, struct expir
         self->code = ENOSPC;
 }
 
-static void free_blocks(struct base *self)
-{
-    compaction_abandon(&self->compaction);
-    if (self->code == 0)
-        self->code = mdb_drop(self->writer, self->tables[EXPIRIES], 0);
-}
-
 static bool has_space(const struct base *self)
 {
     return !atomic_load(&self->full) && !base_is_short(self);
@@ -241,7 +222,7 @@ static void begin_anew(struct base *self)
 {
     if (self->code == 0)
         self->code = check_tree(self);
-    free_blocks(self);
+    base_empty_table(self, EXPIRIES);
     if (has_space(self))
         put_list(self, &(struct expiry_list){0});
 }
@@ -252,9 +233,7 @@ void base_lose_expiries(void *base, uint64_t (*time_of)(struct span head))
     if (time_of != NULL)
         self->expiry.time_of = time_of;
     if (!atomic_exchange(&self->expiry.is_lost, true))
-        wire_warn("backer_path '%s': the index of TTLs is damaged; this replica builds it anew "
-                  "from its pairs",
-                  self->directory);
+        base_say_index_is_damaged(self);
 }
 
 bool base_expiry_step(struct base *self)
@@ -273,7 +252,7 @@ bool base_expiry_step(struct base *self)
     else if (self->expiry.has_list)
         write_step(self, &list, target);
     else
-        free_blocks(self);
+        base_empty_table(self, EXPIRIES);
     bool is_done = !base_end_transaction(self);
     if (is_lost && is_done)
         atomic_store(&self->expiry.is_lost, false);
@@ -303,7 +282,7 @@ static void keep_pace(struct base *self, const struct smr_expiry_changes *change
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < changes->count; i++)
-        bytes += EXPIRY_ENTRY_BYTES + changes->entries[i].key.size;
+        bytes += EXPIRY_ENTRY_BYTES + changes->entries[i].entry.key.size;
     uint64_t steps = 2 + MERGES_AN_ENTRY * bytes / (self->merge.step_bytes / 2);
     while (steps-- > 0 && base_expiry_step(self))
         continue;

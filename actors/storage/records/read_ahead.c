@@ -67,3 +67,11 @@ void read_ahead_note(struct read_ahead *self, const void *address)
     if (has_waited(self))
         advise((const uint8_t *)address - (uintptr_t)address % window, window);
 }
+
+void read_ahead_bytes(struct read_ahead *self, struct span bytes)
+{
+    if (bytes.size >= VALUE_BYTES_MIN)
+        advise(bytes.data, bytes.size);
+    else
+        read_ahead_note(self, bytes.data);
+}

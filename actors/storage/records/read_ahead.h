@@ -26,5 +26,7 @@ struct read_ahead {
 /* The scan has read a record at that address. If it had to wait for the disk, the pages around the
  * record are read ahead, and a long scan takes more of them. */
 void read_ahead_note(struct read_ahead *self, const void *address);
+/* As read_ahead_value for a large value, and else as read_ahead_note. */
+void read_ahead_bytes(struct read_ahead *self, struct span bytes);
 
 #endif

@@ -142,7 +142,7 @@ TEST(test_warming_reads_the_whole_state)
     if (!open_cold(10000))
         return;
     page_cache_set_short(&lmdb->cache, true);
-    while (base_warm(lmdb))
+    while (base_warm(lmdb, UINT64_MAX))
         steps++;
     ck_assert(steps > 1 && lmdb->cache.short_until == 0);
     const uint64_t before_gets = read_blocks();

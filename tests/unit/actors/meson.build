@@ -9,6 +9,7 @@ actors_test_exe = executable(
   'base_test.c',
   'cold_test.c',
   'compaction_test.c',
+  'conversion_test.c',
   'convert_test.c',
   'dead_reader.c',
   'dealer_test.c',

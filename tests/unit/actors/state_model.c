@@ -89,6 +89,18 @@ static uint64_t count_pairs(const struct model *of)
     return count;
 }
 
+static uint64_t count_bytes(const struct model *of)
+{
+    char key[WIRE_KEY_BYTES_MAX];
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < MODEL_KEYS; i++)
+        if (of->versions[i] != 0)
+            bytes +=
+                state_key(i, key).size +
+                (of->versions[i] % MODEL_LARGE_EVERY == 0 ? MODEL_LARGE_BYTES : state.value_bytes);
+    return bytes;
+}
+
 /* --- changing them ---------------------------------------------------------------------------- */
 
 void state_open(void)
@@ -96,8 +108,9 @@ void state_open(void)
     state.lmdb = base_open_good();
     state.base = base_interface(state.lmdb);
     base_set_format(state.lmdb, &state.format);
+    base_set_expiry_of(state.lmdb, expiry_in);
     if (state.step_bytes != 0)
-        state.lmdb->merge.step_bytes = state.step_bytes;
+        state.lmdb->merge.step_bytes = state.lmdb->files.sizes.step_bytes = state.step_bytes;
     state.base->ops->compaction->set_live(state.lmdb, MODEL_KEYS * (state.value_bytes + 100));
 }
 
@@ -135,7 +148,7 @@ void state_put_differences(const struct model *from, const struct model *to)
 static struct smr_expiry_changes list_expiry_changes(const struct model *next)
 {
     static char keys[MODEL_KEYS][WIRE_KEY_BYTES_MAX];
-    static struct smr_expiry entries[2 * MODEL_KEYS];
+    static struct smr_expiry_change entries[2 * MODEL_KEYS];
     struct smr_expiry_changes changes = {entries, 0, count_pairs(&state.model) == 0, expiry_in};
     for (unsigned i = 0; i < MODEL_KEYS; i++) {
         if (state.model.versions[i] == next->versions[i])
@@ -143,7 +156,8 @@ static struct smr_expiry_changes list_expiry_changes(const struct model *next)
         const uint64_t times[] = {expiry_of(state.model.versions[i]), expiry_of(next->versions[i])};
         for (int k = 0; k < 2; k++)
             if (times[k] != 0 && times[0] != times[1])
-                entries[changes.count++] = (struct smr_expiry){times[k], state_key(i, keys[i])};
+                entries[changes.count++] =
+                    (struct smr_expiry_change){{times[k], state_key(i, keys[i])}, k == 1};
     }
     return changes;
 }
@@ -152,7 +166,7 @@ enum wire_error state_save(const struct model *next, const char *image)
 {
     const struct smr_expiry_changes changes = list_expiry_changes(next);
     state.base->ops->announce_expiries(state.lmdb, &changes);
-    state.base->ops->announce(state.lmdb, count_pairs(next));
+    state.base->ops->announce(state.lmdb, count_pairs(next), count_bytes(next));
     state.base->ops->begin(state.lmdb);
     state_put_differences(&state.model, next);
     enum wire_error error = state.base->ops->commit(state.lmdb, span_text(image));
@@ -280,6 +294,8 @@ static void skip_absent_down(struct walk *walk)
 static bool visit_down(void *context, struct span key, struct span value)
 {
     struct walk *walk = context;
+    if (value.size == 0)
+        return true;
     skip_absent_down(walk);
     if (walk->next-- == 0)
         ck_abort_msg("found '%.6s' below the first key", (const char *)key.data);

@@ -5,8 +5,10 @@
 #include <sys/stat.h>
 
 #include "actors/storage/database.h"
+#include "actors/storage/files/files.h"
 #include "actors/storage/records/state_record.h"
 #include "actors/storage/runs/runs.h"
+#include "tools/admin/replay/wreck_files.h"
 #include "tools/inspect/guard.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
@@ -159,6 +161,7 @@ uint64_t wreck_walk(const char *directory, const char *table, wreck_visit *visit
 struct loading {
     struct replay *replay;
     struct wire_writer *image, *damage;
+    struct wire_writer list; /* of sorted files, if a record has one */
     const char *tree;        /* the table of pairs; NULL: no record names it */
     bool has_note;           /* a record says where the runs end ... */
     uint32_t runs_end;       /* ... namely here */
@@ -177,6 +180,9 @@ static bool take_meta(void *context, struct span key, struct span record)
     if (span_equal(key, span_text("image"))) {
         wire_writer_clear(self->image);
         wire_write_raw(self->image, opened.value);
+    } else if (span_equal(key, span_text(FILES_NAME))) {
+        wire_writer_clear(&self->list);
+        wire_write_raw(&self->list, opened.value);
     } else if (span_equal(key, span_text("current"))) {
         self->tree = span_equal(opened.value, span_text("kv2")) ? "kv2" : "kv";
     } else if (span_equal(key, span_text(RUNS_NAME)) && opened.value.size == RUNS_NOTE_BYTES) {
@@ -194,22 +200,32 @@ static bool count_record(void *count, struct span key, struct span record)
     return is_sound;
 }
 
-static bool take_pair(void *context, struct span key, struct span record)
+static void take(struct loading *self, struct span key, struct span value, bool is_sound)
 {
-    struct loading *self = context;
-    struct state_record opened;
-    if (key.size > 0 && key.size <= WIRE_KEY_BYTES_MAX && state_record_open(key, record, &opened)) {
-        replay_put(self->replay, key, opened.value);
+    if (is_sound) {
+        replay_put(self->replay, key, value);
         if (++self->sound % 100000 == 0)
             wire_say_fleeting("partition %" PRIu32 ": %" PRIu64 " pairs",
                               self->replay->founding.partition, self->sound);
-        return true;
-    }
-    if (self->damaged++ < NAMED_MAX) {
+    } else if (self->damaged++ < NAMED_MAX) {
         wire_write_key(self->damage, "the record of the key ", key);
         wire_write_text(self->damage, ", whose checksum does not fit\n");
     }
-    return false;
+}
+
+static bool take_pair(void *context, struct span key, struct span record)
+{
+    struct state_record opened = {0};
+    const bool is_sound =
+        key.size > 0 && key.size <= WIRE_KEY_BYTES_MAX && state_record_open(key, record, &opened);
+    take(context, key, opened.value, is_sound);
+    return is_sound;
+}
+
+/* A tombstone removes what an older file has put. */
+static void take_sorted(void *context, const struct sorted_record *record)
+{
+    take(context, record->key, record->value, sorted_record_is_sound(record));
 }
 
 /* Newer runs come later in their table, so their pairs replace those of older ones. */
@@ -231,6 +247,17 @@ static const char *guess_tree(const char *directory)
     return second > first ? "kv2" : "kv";
 }
 
+static uint64_t load_tree(struct loading *self, const char *directory)
+{
+    if (self->tree == NULL)
+        self->tree = self->is_in_doubt ? guess_tree(directory) : "kv";
+    uint64_t places = wreck_walk(directory, self->tree, take_pair, self);
+    if (self->has_note || self->is_in_doubt)
+        places += wreck_walk(directory, RUNS_NAME, take_of_run, self);
+    return places;
+}
+
+/* If LMDB has no pairs, damage may have taken the list of sorted files. */
 void wreck_load(const char *backer_path, struct replay *replay, struct wire_writer *image,
                 struct wire_writer *damage)
 {
@@ -238,11 +265,13 @@ void wreck_load(const char *backer_path, struct replay *replay, struct wire_writ
     char directory[PATH_MAX];
     (void)snprintf(directory, sizeof directory, "%s/state", backer_path);
     self.is_in_doubt |= wreck_walk(directory, "meta", take_meta, &self) > 0;
-    if (self.tree == NULL)
-        self.tree = self.is_in_doubt ? guess_tree(directory) : "kv";
-    uint64_t places = wreck_walk(directory, self.tree, take_pair, &self);
-    if (self.has_note || self.is_in_doubt)
-        places += wreck_walk(directory, RUNS_NAME, take_of_run, &self);
+    uint64_t places = self.list.size == 0 ? load_tree(&self, directory) : 0;
+    const bool is_sorted = self.sound == 0;
+    if (is_sorted)
+        places += wreck_files_walk(directory, wire_writer_span(&self.list), take_sorted, &self);
+    if (is_sorted && self.list.size == 0 && self.sound > 0)
+        wire_write_text(damage, "the list of its sorted files, so a deleted key may be back\n");
+    wire_writer_free(&self.list);
     if (self.damaged > NAMED_MAX)
         wire_write_format(damage, "%" PRIu64 " more records whose checksums do not fit\n",
                           self.damaged - NAMED_MAX);

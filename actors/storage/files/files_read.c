@@ -1,0 +1,231 @@
+/* Reads the sorted files, for the applier and for views. */
+#include <stdlib.h>
+
+#include "actors/storage/base_private.h"
+
+/* --- the applier's thread --------------------------------------------------------------------- */
+
+static const struct sorted_table *pairs_of(const struct base *self)
+{
+    return &self->files.current->tables[SORTED_PAIRS];
+}
+
+/* Returns false if the key has no pair. */
+static bool find(const struct base *self, struct span key, struct sorted_record *record)
+{
+    const enum wire_error error = sorted_table_find(pairs_of(self), key, record);
+    if (error == WIRE_DAMAGED)
+        files_damaged(self);
+    return error == WIRE_OK;
+}
+
+struct buf *files_get(void *base, struct span key)
+{
+    struct base *self = base;
+    struct sorted_record record;
+    if (!find(self, key, &record))
+        return NULL;
+    read_ahead_value(record.value);
+    if (!sorted_record_is_sound(&record))
+        files_damaged(self);
+    page_cache_note_use(&self->cache, record.value);
+    return buf_copy(record.value);
+}
+
+struct smr_weight files_weigh(void *base, struct span key)
+{
+    struct base *self = base;
+    struct sorted_record record;
+    if (!find(self, key, &record))
+        return (struct smr_weight){0};
+    page_cache_note_use(&self->cache, record.key);
+    return smr_weight_of(record.value, record.hash);
+}
+
+/* It ignores damage, which the applier's own lookup will meet. */
+void files_touch(struct base *self, struct smr_lookup lookup)
+{
+    struct sorted_record record;
+    if (sorted_table_find(pairs_of(self), lookup.key, &record) == WIRE_OK && lookup.reads &&
+        record.value.size <= BASE_TOUCHED_BYTES_MAX)
+        read_ahead_wait(record.value);
+}
+
+static void look_ahead(void *ahead, struct span bytes)
+{
+    read_ahead_bytes(ahead, bytes);
+}
+
+/* A client's scan. */
+struct scan {
+    struct base *base;
+    smr_base_skip *skip;
+    smr_base_visit *visit;
+    void *context; /* for both */
+};
+
+static bool skip_pair(void *context, struct span key)
+{
+    const struct scan *scan = context;
+    return scan->skip(scan->context, key);
+}
+
+static bool visit_pair(void *context, struct span key, struct span value)
+{
+    const struct scan *scan = context;
+    if (value.size > 0)
+        page_cache_note_use(&scan->base->cache, value);
+    return scan->visit(scan->context, key, value);
+}
+
+static void scan_newest(struct scan *scan, struct sorted_walk walk)
+{
+    struct files *files = &scan->base->files;
+    struct read_ahead ahead = {0};
+    walk.read_ahead = look_ahead;
+    walk.context = &ahead;
+    if (!sorted_scan(files->current, &walk,
+                     &(struct sorted_visitor){scan->skip != NULL ? skip_pair : NULL, visit_pair,
+                                              scan, &files->waste}))
+        files_damaged(scan->base);
+}
+
+void files_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
+                       smr_base_visit *visit, void *context)
+{
+    scan_newest(&(struct scan){base, skip, visit, context},
+                (struct sorted_walk){.from = from, .after = after});
+}
+
+void files_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
+                        smr_base_visit *visit, void *context)
+{
+    scan_newest(&(struct scan){base, skip, visit, context},
+                (struct sorted_walk){.from = from, .after = after, .reverse = true});
+}
+
+bool files_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
+                         void *context)
+{
+    struct files *files = &((struct base *)base)->files;
+    struct read_ahead ahead = {0};
+    const struct sorted_walk walk = {.read_ahead = look_ahead, .context = &ahead};
+    if (sorted_has_lost_expiries(files->sorted))
+        return false;
+    const enum wire_error error = sorted_scan_expiries(files->current, walk, after, visit, context);
+    if (error == WIRE_DAMAGED)
+        sorted_lose_expiries(files->sorted);
+    return error == WIRE_OK;
+}
+
+/* --- views: any thread ------------------------------------------------------------------------ */
+
+struct view {
+    struct base *base;
+    struct sorted_list *list; /* it is among this list's readers */
+    struct buf *image;        /* of the same commit, or NULL */
+    uint64_t file_bytes;      /* of the state, when it was opened */
+    unsigned fillings;        /* base->fillings at that time */
+    struct read_ahead ahead;
+};
+
+/* A commit may be under way. The list in the same transaction as the image tells whether LMDB has it
+ * already, so the view need not wait for the disk. */
+void *files_view_open(void *base)
+{
+    struct base *self = base;
+    struct files *files = &self->files;
+    struct view *view = wire_alloc(sizeof *view);
+    MDB_txn *txn;
+    *view = (struct view){.base = self,
+                          .file_bytes = atomic_load(&files->file_bytes),
+                          .fillings = atomic_load(&self->fillings),
+                          .ahead.is_long = true};
+    pthread_mutex_lock(&self->view_lock);
+    pthread_mutex_lock(&self->read_lock);
+    const int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    const uint64_t sequence =
+        sorted_list_sequence(base_find(self, txn, self->tables[META], span_text(FILES_NAME)));
+    const bool is_committed =
+        files->committing != NULL && files->committing->facts.sequence == sequence;
+    view->list = is_committed ? files->committing : files->current;
+    if (view->list->facts.sequence != sequence)
+        base_damaged(self, "it has another list of files than was written");
+    atomic_fetch_add(&view->list->readers, 1);
+    atomic_store(&files->is_viewed, true);
+    pthread_mutex_unlock(&self->read_lock);
+    view->image = base_read_record(self, txn, "image");
+    mdb_txn_abort(txn);
+    pthread_mutex_unlock(&self->view_lock);
+    return view;
+}
+
+struct buf *files_view_image(void *view)
+{
+    return buf_ref(((struct view *)view)->image);
+}
+
+uint64_t files_view_pairs(void *view)
+{
+    return ((const struct view *)view)->list->facts.state.pairs;
+}
+
+uint64_t files_view_bytes(void *view)
+{
+    const struct sorted_contents *state = &((const struct view *)view)->list->facts.state;
+    return sorted_live_bytes(state->pairs, state->bytes);
+}
+
+static struct sorted_walk walk_of(struct view *view)
+{
+    return (struct sorted_walk){
+        .checks_index = true, .read_ahead = look_ahead, .context = &view->ahead};
+}
+
+void files_view_scan(void *view, struct span from, bool after, smr_base_visit *visit, void *context)
+{
+    struct view *self = view;
+    struct sorted_walk walk = walk_of(self);
+    const uint64_t waits = page_cache_thread_waits();
+    walk.from = from;
+    walk.after = after;
+    if (!sorted_scan(self->list, &walk,
+                     &(struct sorted_visitor){.visit = visit, .context = context}))
+        files_damaged(self->base);
+    page_cache_note_misses(&self->base->cache, page_cache_thread_waits() - waits);
+}
+
+enum wire_error files_view_scan_expiries(void *view, struct smr_expiry after,
+                                         smr_expiry_visit *visit, void *context)
+{
+    struct view *self = view;
+    return sorted_scan_expiries(self->list, walk_of(self), after, visit, context);
+}
+
+/* The files that the view keeps cost nothing until others have been written beside them. */
+bool files_view_is_dear(void *view)
+{
+    const struct view *self = view;
+    const uint64_t file_bytes = atomic_load(&self->base->files.file_bytes);
+    const uint64_t grown = file_bytes > self->file_bytes ? file_bytes - self->file_bytes : 0;
+    return atomic_load(&self->base->full) ||
+           (grown >= (uint64_t)WIRE_SPARED_BYTES &&
+            files_free_bytes(self->base) < grown + 2 * STORE_LOW_BYTES);
+}
+
+bool files_view_starves(void *view)
+{
+    const struct view *self = view;
+    return atomic_load(&self->base->full) && atomic_load(&self->base->fillings) != self->fillings;
+}
+
+void files_view_close(void *view)
+{
+    struct view *self = view;
+    atomic_store(&self->base->files.is_viewed, false);
+    atomic_fetch_sub(&self->list->readers, 1);
+    buf_unref(&self->image);
+    free(self);
+}

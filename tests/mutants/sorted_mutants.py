@@ -1,0 +1,61 @@
+"""Mutants of the state in sorted files, and of the conversion to them. See mutants.py."""
+
+FILE, WRITER, LIST, CURSOR, PLAN, SCAN, SPACE, MERGE, EXPIRIES, STEPS, SORTED = (
+    f"actors/storage/sorted/{name}.c" for name in
+    ("file", "file_writer", "list", "cursor", "plan", "scan", "space", "merge", "expiries", "steps", "sorted"))
+CONVERSION, FILES, FOLDER, SWITCH = (
+    f"actors/storage/files/{name}.c" for name in ("conversion", "files_write", "folder", "switch"))
+FAULTS, DAMAGE, MERGES, REAL = "unit-sorted-faults", "unit-sorted-damage", "unit-sorted-merges", "unit-conversion"
+
+SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for name, *rest in [
+    ("trusts a record", FILE, "wire_get_u32(at + RECORD_SUM))", "wire_get_u32(at + RECORD_SUM) && false)", DAMAGE),
+    ("trusts a bucket", FILE, "wire_get_u32(bucket + BUCKET_SUM))", "wire_get_u32(bucket + BUCKET_SUM) && false)",
+     DAMAGE),
+    ("trusts a footer", FILE, "wire_get_u64(at + FOOTER_SUM) ||", "wire_get_u64(at + FOOTER_SUM) && false ||", DAMAGE),
+    ("trusts a fence", FILE, "(offset > self->begin && span_compare(record->key, key) > 0)", "false", DAMAGE),
+    ("trusts a value", FILE, "self->value.size <= SMR_HEAD_BYTES ||", "true ||", DAMAGE),
+    ("full buckets hide a key", FILE, "? WIRE_NOT_FOUND : WIRE_FULL;", "? WIRE_NOT_FOUND : WIRE_NOT_FOUND;", MERGES),
+    ("seek leaves its slice", FILE, "    offset = offset > self->begin ? offset : self->begin;\n", "", FAULTS),
+    ("file is not flushed", WRITER, "self->handle, keeps && self->error == WIRE_OK)", "self->handle, false)", FAULTS),
+    ("failed flush counts", WRITER, "!= WIRE_OK)\n        self->error = WIRE_FULL;", "!= WIRE_OK)\n        (void)0;",
+     FAULTS),
+    ("cut loses what lies before it", LIST, "if (before == WIRE_OK) {", "if (false) {", FAULTS),
+    ("cut takes newer runs", LIST, "slice->age <= area->newest &&", "", FAULTS),
+    ("older run wins a scan", CURSOR, "one->run > other->run", "one->run < other->run", FAULTS),
+    ("get returns a tombstone", CURSOR, "error == WIRE_OK && record->value.size == 0", "false", FAULTS),
+    ("scan goes on behind damage", CURSOR, "    self->is_damaged = true;\n", "", DAMAGE),
+    ("check skips the indexes", CURSOR, "if (checks_index && ", "if (false && ", DAMAGE),
+    ("merge moves a file past another run's key", CURSOR, "slice->last_key) <= 0)", "slice->first_key) <= 0)", FAULTS),
+    ("dead records stay", PLAN, "if (!demand->is_merged &&", "if (false &&", MERGES),
+    ("short disk keeps dead records", PLAN, "smaller(live_bytes, room / DISK_SHARE)", "live_bytes", MERGES),
+    ("small files stay", PLAN, "return all - good > POOR_SLICES_MIN + 2 * good;", "return false;", MERGES),
+    ("scans pay for no merge", SCAN, "visitor->waste->seeks += table->count - 1;", "", MERGES),
+    ("queue keeps its dead head", SCAN, "waste->dead += dead->count;", "waste->dead = dead->count;", MERGES),
+    ("view loses its files", SPACE, "if (atomic_load(&(*chain)->readers) > 0)", "if (false)", MERGES),
+    ("view's file gets holes", SPACE, "file->users == file->listed && ", "", FAULTS),
+    ("failed commit counts", SPACE, "if (error == WIRE_OK)\n        sorted_adopt", "if (true)\n        sorted_adopt",
+     FAULTS),
+    ("short disk gets no holes", SPACE, "if (!is_short && is_merging(self))", "if (is_merging(self))", MERGES),
+    ("merge above other runs drops tombstones", MERGE, "record.value.size > 0 || merge->runs.oldest > 0",
+     "record.value.size > 0", FAULTS),
+    ("merge copies a damaged value", MERGE, "if (!sorted_cursor_check_value(&step->cursor))", "if (false)", DAMAGE),
+    ("merge copies every file", MERGE, "return slice != NULL && ", "return false && ", MERGES),
+    ("range is merged beneath another merge", STEPS, "sorted_merge_commit_all(self, SORTED_PAIRS) == WIRE_OK", "true",
+     FAULTS),
+    ("checkpoints outrun merges", STEPS, "self->debt_bytes = PACE * bytes;", "(void)bytes;", MERGES),
+    ("index without room stays", EXPIRIES, "changes->count, draft) != WIRE_OK)", "changes->count, draft) == WIRE_DAMAGED)",
+     FAULTS),
+    ("snapshot keeps the old index", SORTED, "    sorted_draft_drop(&draft, SORTED_EXPIRIES);\n", "", FAULTS),
+    ("snapshot with TTLs passes for indexed", SORTED, "= !draft.facts.has_staged_ttl;", "= true;", FAULTS),
+    ("merge outlives a snapshot", SORTED, "        sorted_merge_cancel(self, table);\n", "        continue;\n", FAULTS),
+    ("missing file passes", SORTED, "if (broken != NULL) {", "if (false) {", DAMAGE),
+    ("converts beside older programs", CONVERSION, "WIRE_RECORD_FORMAT_SORTED", "0", REAL),
+    ("conversion misses a checkpoint", SWITCH, "        conversion_put(self, key, value);\n", "", REAL),
+    ("conversion ignores a difference", CONVERSION, "const bool is_equal = ", "const bool is_equal = true || ", REAL),
+    ("conversion begins without room", CONVERSION, "return room >= need && !is_at_quota;", "return true;", REAL),
+    ("unfinished conversion is stored", FILES, "if (!self->is_sorted && files->conversion.phase != CONVERSION_SWITCHING)",
+     "if (false)", REAL),
+    ("start keeps files that no list names", FILES, "        folder_remove(files, id);\n", "        return;\n", REAL),
+    ("start removes files whose list is lost", FILES, "if (stored != NULL || has_image)", "if (true)", REAL),
+    ("writes never get the reserve", FOLDER, "= shrink_reserve(self, bytes);", "= false;", REAL),
+]]
