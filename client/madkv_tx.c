@@ -55,7 +55,7 @@ static void show_call(struct madkv_tx *tx, const struct tx_step *step)
     wire_write_uint(&tx->request, step->call.op);
     wire_write_uint(&tx->request, (uint64_t)step->call.timeout);
     wire_write_uint(&tx->request, step->call.may_wait);
-    wire_write_uint(&tx->request, tx->is_merged && check != NULL && wire_check_needs_ranges(check));
+    wire_write_uint(&tx->request, tx->is_merged && check != NULL && wire_check_needs(check) != 0);
     wire_write_bin(&tx->request, step->call.key);
     wire_write_bin(&tx->request, step->call.value);
     tx->state.request = handle_bytes(wire_writer_span(&tx->request));
@@ -238,7 +238,7 @@ enum madkv_tx_status madkv_tx_put(struct madkv_tx *tx, const void *key, size_t k
                                   const void *value, size_t value_size, uint64_t life_ms)
 {
     return write_key(tx, &(struct wire_effect){WIRE_EFFECT_PUT, span_of(key, key_size),
-                                               span_of(value, value_size), 0, life_ms});
+                                               span_of(value, value_size), .life = life_ms});
 }
 
 enum madkv_tx_status madkv_tx_delete(struct madkv_tx *tx, const void *key, size_t key_size)
@@ -251,7 +251,7 @@ enum madkv_tx_status madkv_tx_add(struct madkv_tx *tx, const void *key, size_t k
                                   int64_t amount, uint64_t life_ms)
 {
     return write_key(tx, &(struct wire_effect){WIRE_EFFECT_ADD, span_of(key, key_size),
-                                               span_of(NULL, 0), amount, life_ms});
+                                               .amount = amount, .life = life_ms});
 }
 
 enum madkv_tx_status madkv_tx_require(struct madkv_tx *tx, const struct madkv_guard *guards,

@@ -5,7 +5,7 @@ wire_sources = files( # by name, as the fuzzer compiles them once more with inst
   'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/memory.c', 'cli/say.c', 'cli/signals.c', 'cli/text.c', 'cli/words.c',
   'cluster/chain.c', 'cluster/managers.c', 'cluster/map.c', 'cluster/note.c', 'cluster/origin.c', 'cluster/restore.c', 'cluster/seat.c',
   'cluster/shape.c', 'cluster/topology.c',
-  'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/range.c',
+  'kv/check.c', 'kv/deal.c', 'kv/effect.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/range.c',
   'kv/snapshot.c', 'kv/turn.c', 'kv/watch.c',
   'auth/caller.c', 'cluster/activity.c', 'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/inquiry.c',
   'log/journal.c', 'log/marks.c', 'log/message.c', 'log/record.c',

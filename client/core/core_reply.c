@@ -286,8 +286,7 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
     }
     if (!wrong_group && request->purpose == REQUEST_FOR_PAGE && scan_ask_plainly(core, request))
         return;
-    struct span body = buf_span(request->payload);
-    bool is_new = wire_kv_is_any(body) || wire_kv_needs(body) != 0 || request->call->reverse;
+    bool is_new = wire_kv_is_new(buf_span(request->payload)) || request->call->reverse;
     request_hold(core, request);
     if (wrong_group && stays_in_doubt(core, answer))
         call_fail(core, request->call, CLIENT_REASON_MOVED);

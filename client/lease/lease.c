@@ -222,7 +222,7 @@ static void add_write(const struct lease *self, struct wire_check *check,
         (struct wire_effect){.kind = has_value ? WIRE_EFFECT_PUT : WIRE_EFFECT_LIVE,
                              .key = queue_span(key),
                              .value = has_value ? wire_writer_span(&self->value) : span_text(""),
-                             .amount = has_value || self->config.is_manual ? 0 : WIRE_RENEWAL,
+                             .renews = !has_value && !self->config.is_manual,
                              .life = (uint64_t)(ttl / WIRE_MS)};
 }
 

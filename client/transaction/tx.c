@@ -45,6 +45,7 @@ void tx_free(struct tx *self)
     wire_writer_free(&self->key);
     wire_writer_free(&self->body);
     wire_writer_free(&self->inner);
+    wire_writer_free(&self->made);
     free(self);
 }
 

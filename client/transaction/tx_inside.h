@@ -7,8 +7,6 @@
 #include "wire/base/random.h"
 #include "wire/kv/snapshot.h"
 
-enum { TX_NUMBER_BYTES = 24 };
-
 /* How much of the earlier runs' queries a read takes along. An answer that is too large lowers it. */
 enum tx_prefetch {
     TX_PREFETCH_ALL,
@@ -93,6 +91,7 @@ struct tx {
     size_t which;                    /* as in struct tx_report */
     struct wire_writer problem, key; /* likewise */
     struct wire_writer body, inner;  /* scratch */
+    struct wire_writer made;         /* of wire_effect_apply */
     struct wire_check check;         /* of the last call; it comes last, and is not zeroed */
 };
 
@@ -123,9 +122,9 @@ struct tx_checked tx_open_checked(struct span answer);
 enum tx_status tx_blame(struct tx *self, size_t which);
 
 /* --- tx_write.c --- */
-/* Applies a write to the value before it, which is NULL for an absent key. text: room for a sum. */
-enum tx_status tx_apply(struct tx *self, const struct tx_entry *write, const struct span *before,
-                        char text[TX_NUMBER_BYTES], struct span *after);
+struct wire_effect tx_effect_of(const struct tx_entry *write);
+/* Applies a write to *content, whose value is then good until the next such call. */
+enum tx_status tx_apply(struct tx *self, struct wire_effect write, struct wire_content *content);
 
 /* --- tx_retry.c --- */
 /* Ends the run, since that entry of `reads` or `ranges` has changed. Returns TX_CONFLICT. */

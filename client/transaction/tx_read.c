@@ -275,15 +275,13 @@ static void begin_read(struct tx *self, enum tx_status (*advance)(struct tx *sel
 static enum tx_status add_pair(struct tx *self, struct wire_range_filler *result, struct span key,
                                const struct span *stored, const struct tx_entry *write)
 {
-    char text[TX_NUMBER_BYTES];
-    struct wire_range_pair pair = {.key = key};
-    if (write == NULL ? stored == NULL : write->kind == WIRE_EFFECT_DELETE)
-        return TX_OK;
-    if (write == NULL)
-        pair.value = *stored;
-    else if (!result->range->keys_only && tx_apply(self, write, stored, text, &pair.value) != TX_OK)
+    struct wire_content content = {stored != NULL, stored == NULL ? span_of(NULL, 0) : *stored};
+    if (write != NULL && result->range->keys_only)
+        content = (struct wire_content){.exists = write->kind != WIRE_EFFECT_DELETE};
+    else if (write != NULL && tx_apply(self, tx_effect_of(write), &content) != TX_OK)
         return TX_NO_NUMBER;
-    wire_range_page_add(result, &pair);
+    if (content.exists)
+        wire_range_page_add(result, &(struct wire_range_pair){.key = key, .value = content.value});
     return TX_OK;
 }
 
@@ -299,7 +297,7 @@ static struct wire_range_filler result_of(struct tx *self, bool keys_only)
 static bool is_known(const struct tx_run *run, struct span key)
 {
     const struct tx_entry *write = tx_table_find(&run->writes, key, false);
-    return (write != NULL && write->kind != WIRE_EFFECT_ADD) ||
+    return (write != NULL && !wire_effect_types[write->kind].reads) ||
            tx_table_find(&run->reads, key, false) != NULL;
 }
 

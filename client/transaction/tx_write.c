@@ -4,8 +4,6 @@
  * would leave. */
 #include "client/transaction/tx_inside.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include "wire/cli/words.h"
 
 /* --- writes ----------------------------------------------------------------------------------- */
@@ -22,18 +20,16 @@ static enum tx_status no_number(struct tx *self, struct span key)
     return TX_NO_NUMBER;
 }
 
-enum tx_status tx_apply(struct tx *self, const struct tx_entry *write, const struct span *before,
-                        char text[TX_NUMBER_BYTES], struct span *after)
+struct wire_effect tx_effect_of(const struct tx_entry *write)
 {
-    int64_t number = 0;
-    *after = buf_span(write->value);
-    if (write->kind != WIRE_EFFECT_ADD)
-        return TX_OK;
-    if ((before != NULL && !wire_number_parse(*before, &number)) ||
-        __builtin_add_overflow(number, write->amount, &number))
-        return no_number(self, buf_span(write->name));
-    *after = span_of(text, (size_t)snprintf(text, TX_NUMBER_BYTES, "%" PRId64, number));
-    return TX_OK;
+    return (struct wire_effect){(enum wire_effect_kind)write->kind, buf_span(write->name),
+                                buf_span(write->value), write->amount, .life = write->life};
+}
+
+enum tx_status tx_apply(struct tx *self, struct wire_effect write, struct wire_content *content)
+{
+    const enum wire_check_outcome outcome = wire_effect_apply(&write, content, &self->made);
+    return outcome == WIRE_CHECK_HELD ? TX_OK : no_number(self, write.key);
 }
 
 static bool is_if_new(uint64_t life)
@@ -49,33 +45,31 @@ static uint64_t settle_life(uint64_t life, bool is_absent)
 
 /* Changes *next into the one effect that does what `last` and then *next do. */
 static enum tx_status combine(struct tx *self, const struct tx_entry *last,
-                              struct wire_effect *next, char text[TX_NUMBER_BYTES])
+                              struct wire_effect *next)
 {
-    const bool is_absent = last->kind == WIRE_EFFECT_DELETE;
-    const struct span value = buf_span(last->value);
-    next->life = settle_life(next->life, is_absent);
+    struct wire_content content = {last->kind != WIRE_EFFECT_DELETE, buf_span(last->value)};
+    next->life = settle_life(next->life, !content.exists);
     if (next->life == WIRE_LIFE_KEEP)
         next->life = last->life;
-    if (next->kind != WIRE_EFFECT_ADD)
+    if (!wire_effect_types[next->kind].reads)
         return TX_OK;
-    if (last->kind == WIRE_EFFECT_ADD)
+    if (wire_effect_types[last->kind].reads) { /* only the server knows the value between them */
+        assert(last->kind == WIRE_EFFECT_ADD && next->kind == WIRE_EFFECT_ADD);
         return __builtin_add_overflow(last->amount, next->amount, &next->amount)
                    ? tx_fail(self, TX_OUT_OF_RANGE,
                              "given amounts whose sum is too large, expected a signed number of 64 "
                              "bits")
                    : TX_OK;
-    const struct tx_entry add = {
-        .name = last->name, .kind = WIRE_EFFECT_ADD, .amount = next->amount};
-    next->kind = WIRE_EFFECT_PUT;
-    next->amount = 0;
-    return tx_apply(self, &add, is_absent ? NULL : &value, text, &next->value);
+    }
+    const enum tx_status status = tx_apply(self, *next, &content);
+    *next = (struct wire_effect){WIRE_EFFECT_PUT, next->key, content.value, .life = next->life};
+    return status;
 }
 
 enum tx_status tx_write(struct tx *self, const struct wire_effect *effect)
 {
     struct tx_table *writes = &self->run.writes;
     struct wire_effect next = *effect, plain = *effect;
-    char text[TX_NUMBER_BYTES];
     assert(effect->kind != WIRE_EFFECT_DELETE || effect->life == WIRE_LIFE_EVER);
     plain.life = settle_life(plain.life, true);
     if (wire_effect_fault(&plain) != NULL)
@@ -85,7 +79,7 @@ enum tx_status tx_write(struct tx *self, const struct wire_effect *effect)
     struct tx_entry *write = tx_table_find(writes, next.key, false);
     if (write == NULL && writes->count == WIRE_CHECK_KEYS_MAX)
         return tx_fail(self, TX_INVALID, "a transaction writes at most 1024 keys");
-    const enum tx_status status = write == NULL ? TX_OK : combine(self, write, &next, text);
+    const enum tx_status status = write == NULL ? TX_OK : combine(self, write, &next);
     if (status != TX_OK)
         return status;
     write = write == NULL ? tx_table_append(writes, next.key, false) : write;
@@ -128,9 +122,8 @@ enum tx_status tx_merge(struct tx *self, const struct tx *other)
             tx_entry_set(copy, buf_span(read->value));
     }
     TX_EACH (write, &next->writes) {
-        const enum tx_status status = tx_write(
-            self, &(struct wire_effect){(enum wire_effect_kind)write->kind, buf_span(write->name),
-                                        buf_span(write->value), write->amount, write->life});
+        const struct wire_effect effect = tx_effect_of(write);
+        const enum tx_status status = tx_write(self, &effect);
         assert(status == TX_OK);
     }
     return TX_OK;
@@ -171,13 +164,13 @@ static enum tx_status hear_commit(struct tx *self, struct span answer)
     return tx_fail(self, TX_FAILED, "the writes ended with TOO_LARGE: nothing was changed");
 }
 
-static void add_effects(struct tx *self, bool adds)
+static void add_effects(struct tx *self, bool reads)
 {
     TX_EACH (write, &self->run.writes) {
-        if ((write->kind == WIRE_EFFECT_ADD) == adds)
-            self->check.effects[self->check.effect_count++] = (struct wire_effect){
-                (enum wire_effect_kind)write->kind, buf_span(write->name), buf_span(write->value),
-                write->amount, settle_life(write->life, write->is_absent)};
+        struct wire_effect effect = tx_effect_of(write);
+        effect.life = settle_life(write->life, write->is_absent);
+        if (wire_effect_types[write->kind].reads == reads)
+            self->check.effects[self->check.effect_count++] = effect;
     }
 }
 

@@ -33,8 +33,8 @@ void parts_init(struct parts *self, struct buf *body)
     *self = (struct parts){.body = buf_ref(body),
                            .check = {.guard_count = guards, .effect_count = effects},
                            .has_ranges = wire_check_has_ranges(&check),
-                           .needs_ranges = call.needs_ranges,
-                           .is_optional = call.is_optional && call.needs_ranges};
+                           .needs = call.needs,
+                           .is_optional = call.is_optional};
     self->is_read_call = call.op == WIRE_KV_READ;
     if (self->is_read_call)
         self->read = wire_read_of(call.value);
@@ -132,7 +132,7 @@ bool parts_write_look(const struct parts *self, uint32_t partition, struct wire_
         if (self->guard_owners[i] != partition)
             continue;
         if (look.effect_count ==
-            (self->needs_ranges ? WIRE_CHECK_KEYS_MAX : WIRE_SMALL_CHECK_KEYS_MAX))
+            (parts_are_large(self) ? WIRE_CHECK_KEYS_MAX : WIRE_SMALL_CHECK_KEYS_MAX))
             return false;
         struct span key = i < check->guard_count ? check->guards[i].key
                                                  : check->effects[i - check->guard_count].key;
@@ -303,8 +303,8 @@ bool parts_decide(const struct parts *self, uint32_t own, struct parts_answer *a
     judge_ranges(self, answers, count, &whole, rests);
     if (whole.lacks_home)
         write_part(self, own, rests, &room->part);
-    const size_t bytes_max = self->needs_ranges ? WIRE_LARGE_COMMAND_BYTES_MAX - LARGE_HEAD_BYTES
-                                                : WIRE_COMMAND_BYTES_MAX - HEAD_BYTES;
+    const size_t bytes_max = parts_are_large(self) ? WIRE_LARGE_COMMAND_BYTES_MAX - LARGE_HEAD_BYTES
+                                                   : WIRE_COMMAND_BYTES_MAX - HEAD_BYTES;
     whole.room = room->part.size < bytes_max ? bytes_max - room->part.size : 0;
     if (has_items(whole.outcome))
         add_items(self, answers, count, &whole);

@@ -8,6 +8,7 @@
 #include "wire/base/buf.h"
 #include "wire/kv/snapshot.h"
 #include "wire/base/slots.h"
+#include "wire/log/feature.h"
 
 /* As the owner of a range: each partition that has hash slots gets it (parts_range.h). */
 enum { PARTS_EVERY = WIRE_PARTITION_COUNT_MAX };
@@ -26,13 +27,19 @@ struct parts {
     bool is_read_call;          /* it is a READ, ... */
     struct wire_read read;      /* ... which says this; else zero */
     bool has_ranges;            /* among its guards and effects */
-    bool needs_ranges;          /* as in struct wire_kv_call */
+    uint64_t needs;             /* as in struct wire_kv_call */
     bool is_optional;           /* as in struct smr_traits */
     uint16_t *guard_owners;     /* the partition of each guard's key, or PARTS_EVERY */
     uint16_t *effect_owners;    /* likewise; they follow those of the guards */
     struct wire_partitions all; /* the partitions that own one of its keys */
     uint64_t *shares;           /* with PARTS_EVERY: by partition, the hash of its slots */
 };
+
+/* Returns true if the limits of the feature RANGES apply to the call. */
+static inline bool parts_are_large(const struct parts *self)
+{
+    return (self->needs & WIRE_FEATURE_RANGES) != 0;
+}
 
 /* body: a CHECK, LOOK or READ that decodes. Takes a reference. */
 void parts_init(struct parts *self, struct buf *body);

@@ -1,7 +1,5 @@
 #include "server/machine/kv_check.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include "server/machine/kv_range.h"
 #include "server/store/kv_value.h"
 #include "server/store/kv_view.h"
@@ -66,16 +64,9 @@ static bool holds(struct kv_store *store, const struct wire_guard *guard, struct
         return kv_range_holds(store, &range);
     }
     look(store, guard->key, guard->kind == WIRE_GUARD_VALUE, before);
-    switch (guard->kind) {
-    case WIRE_GUARD_ABSENT:
-        return !before->found.is_there;
-    case WIRE_GUARD_VERSION:
-        return before->found.is_there && before->head.version == guard->version;
-    case WIRE_GUARD_VALUE:
-        return before->found.is_there && span_equal(before->value, guard->value);
-    default:
-        return before->found.is_there;
-    }
+    return wire_guard_holds(guard, &(struct wire_item){.found = before->found.is_there,
+                                                       .version = before->head.version,
+                                                       .value = before->value});
 }
 
 static size_t find_broken(struct kv_store *store, const struct wire_check *check,
@@ -134,47 +125,32 @@ static uint64_t expiry_of(uint64_t life, uint64_t before, uint64_t now_ms)
     return life == WIRE_LIFE_EVER ? 0 : kv_expiry_after(life, now_ms);
 }
 
-static enum wire_check_outcome add_up(const struct wire_effect *effect, const struct before *before,
-                                      int64_t *sum)
-{
-    int64_t number = 0;
-    if (before->found.is_there && !wire_number_parse(before->value, &number))
-        return WIRE_CHECK_NO_NUMBER;
-    return __builtin_add_overflow(number, effect->amount, sum) ? WIRE_CHECK_OUT_OF_RANGE
-                                                               : WIRE_CHECK_HELD;
-}
-
-/* Fills in the plan and appends the item. */
+/* Fills in the plan, and appends the item to room->items. */
 static enum wire_check_outcome plan_effect(const struct wire_effect *effect,
                                            const struct before *before, uint64_t version,
                                            uint64_t now_ms, struct kv_plan *plan,
-                                           struct wire_writer *items)
+                                           struct kv_check_room *room)
 {
-    char text[KV_NUMBER_BYTES];
-    struct wire_item item = {.found = before->found.is_there};
-    enum wire_check_outcome outcome = WIRE_CHECK_HELD;
-    *plan = (struct kv_plan){.found = before->found, .head = before->head};
-    if (effect->kind == WIRE_EFFECT_GET) {
-        item.has_value = before->found.is_there;
-        item.value = before->value;
-    } else if (effect->kind == WIRE_EFFECT_DELETE ||
-               (effect->kind == WIRE_EFFECT_LIVE && !before->found.is_there)) {
-        plan->head = (struct kv_head){0};
-    } else {
-        plan->writes = true;
+    const struct wire_effect_type *type = &wire_effect_types[effect->kind];
+    struct wire_content after = {before->found.is_there, before->value};
+    const enum wire_check_outcome outcome = wire_effect_apply(effect, &after, &room->made);
+    *plan = (struct kv_plan){.found = before->found,
+                             .writes = type->writes && after.exists,
+                             .head = type->writes ? (struct kv_head){0} : before->head,
+                             .size = after.value.size};
+    if (plan->writes) {
         plan->head.version = version;
         plan->head.expiry = expiry_of(effect->life, before->head.expiry, now_ms);
         plan->life = effect->life == WIRE_LIFE_KEEP ? before->life : effect->life;
+        if (plan->size > 0 && plan->size <= sizeof plan->value)
+            memcpy(plan->value, after.value.data, plan->size);
     }
-    if (effect->kind == WIRE_EFFECT_ADD) {
-        outcome = add_up(effect, before, &plan->sum);
-        snprintf(text, sizeof text, "%" PRId64, plan->sum);
-        item.has_value = true;
-        item.value = span_text(text);
-    }
-    item.version = plan->head.version;
-    item.life = kv_life_left(plan->head.expiry, now_ms);
-    wire_checked_add(items, &item);
+    wire_checked_add(&room->items,
+                     &(struct wire_item){.found = before->found.is_there,
+                                         .version = plan->head.version,
+                                         .life = kv_life_left(plan->head.expiry, now_ms),
+                                         .has_value = type->answers && after.exists,
+                                         .value = after.value});
     return outcome;
 }
 
@@ -202,11 +178,9 @@ static enum wire_check_outcome plan_effects(struct kv_store *store, const struct
             room->plans[i].writes = false;
             add_page(store, effect->value, &scanned, room);
         } else {
-            look(store, effect->key,
-                 effect->kind != WIRE_EFFECT_PUT && effect->kind != WIRE_EFFECT_DELETE, before);
-            outcome = plan_effect(effect, before, version, store->asked_ms, &room->plans[i],
-                                  &room->items);
-            copied_bytes += effect->kind == WIRE_EFFECT_LIVE ? before->value.size : 0;
+            look(store, effect->key, wire_effect_types[effect->kind].reads, before);
+            outcome = plan_effect(effect, before, version, store->asked_ms, &room->plans[i], room);
+            copied_bytes += wire_effect_types[effect->kind].copies ? before->value.size : 0;
         }
         if (outcome == WIRE_CHECK_HELD &&
             (room->items.size > WIRE_RESULT_BYTES_MAX - 64 || copied_bytes > WIRE_COPIED_BYTES_MAX))
@@ -243,17 +217,16 @@ bool kv_check_vote(struct kv_store *store, const struct wire_check *part, uint64
 }
 
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
-                           struct kv_plan *plan)
+                           const struct kv_plan *plan, struct kv_check_room *room)
 {
-    if (effect->kind == WIRE_EFFECT_LIVE) {
-        struct before before = {0};
+    if (plan->size <= sizeof plan->value)
+        return span_of(plan->value, plan->size);
+    struct before before = {0};
+    if (wire_effect_types[effect->kind].reads)
         look(store, effect->key, true, &before);
-        return before.value;
-    }
-    if (effect->kind != WIRE_EFFECT_ADD)
-        return effect->value;
-    snprintf(plan->text, sizeof plan->text, "%" PRId64, plan->sum);
-    return span_text(plan->text);
+    struct wire_content after = {before.found.is_there, before.value};
+    wire_effect_apply(effect, &after, &room->made);
+    return after.value;
 }
 
 void kv_check_change(struct kv_store *store, const struct wire_check *check,
@@ -264,8 +237,8 @@ void kv_check_change(struct kv_store *store, const struct wire_check *check,
         struct kv_plan *plan = &room->plans[i];
         struct span stored = span_of(NULL, 0);
         if (plan->writes)
-            stored =
-                kv_value_store(&plan->head, kv_check_value(store, effect, plan), &room->stored);
+            stored = kv_value_store(&plan->head, kv_check_value(store, effect, plan, room),
+                                    &room->stored);
         if (wire_effect_changes(effect->kind))
             kv_store_replace(store, &plan->found, effect->key, stored);
     }
@@ -285,7 +258,8 @@ static void renew(struct kv_store *store, const struct wire_effect *effect, stru
     struct kv_plan plan;
     look(store, effect->key, true, before);
     wire_checked_begin(answer, WIRE_CHECK_HELD, 0, 1);
-    plan_effect(effect, before, before->head.version, store->asked_ms, &plan, answer);
+    plan_effect(effect, before, before->head.version, store->asked_ms, &plan, room);
+    wire_write_raw(answer, wire_writer_span(&room->items));
     kv_store_renew(store, &plan.found, effect->key,
                    kv_value_store(&plan.head, before->value, &room->stored));
 }
@@ -301,11 +275,11 @@ void kv_check_run(struct kv_store *store, const struct wire_check *check, uint64
         kv_check_add_guards(store, check, which, answer);
         return;
     }
+    wire_writer_clear(&room->items);
     if (renews) {
         renew(store, &check->effects[0], &before, room, answer);
         return;
     }
-    wire_writer_clear(&room->items);
     enum wire_check_outcome outcome = plan_effects(store, check, version, &before, room, &which);
     bool held = outcome == WIRE_CHECK_HELD;
     wire_checked_begin(answer, outcome, which, held ? check->effect_count : 0);
@@ -319,5 +293,6 @@ void kv_check_room_free(struct kv_check_room *room)
 {
     wire_writer_free(&room->items);
     wire_writer_free(&room->stored);
+    wire_writer_free(&room->made);
     wire_writer_free(&room->checked);
 }

@@ -6,22 +6,21 @@
 #include "server/store/kv_value.h"
 #include "wire/kv/check.h"
 
-#define KV_NUMBER_BYTES 24 /* of a number of 64 bits in decimal */
-
 /* The planned write of an effect. It is applied once all effects are known to succeed. */
 struct kv_plan {
     struct kv_found found; /* the pair before; its value is no longer valid */
     bool writes;           /* the pair exists afterwards */
     struct kv_head head;   /* its version and expiry then */
     uint64_t life; /* the TTL from which that expiry follows, if it is not fixed yet; else 0 */
-    int64_t sum;   /* of ADD */
-    char text[KV_NUMBER_BYTES]; /* the same in decimal, once it was asked for */
+    size_t size;   /* of its value then */
+    uint8_t value[24]; /* that value if it fits, as a sum does; a longer one is computed again */
 };
 
 /* Scratch buffers. */
 struct kv_check_room {
     struct wire_writer items;                  /* the answer's items, until the outcome is known */
     struct wire_writer stored;                 /* a value with its head, or a page */
+    struct wire_writer made;                   /* of wire_effect_apply */
     struct wire_writer checked;                /* the answer to TRY or DECIDE, likewise */
     struct kv_plan plans[WIRE_CHECK_KEYS_MAX]; /* by effect */
 };
@@ -51,9 +50,9 @@ enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_
 /* Returns true if the part can commit. Fills in room->checked with its answer, and room->plans. */
 bool kv_check_vote(struct kv_store *store, const struct wire_check *part, uint64_t version,
                    struct kv_check_room *room);
-/* Returns the value that an effect writes. It is valid until the next use of the store. */
+/* Returns the value that an effect writes. It is valid until the next use of store or room. */
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
-                           struct kv_plan *plan);
+                           const struct kv_plan *plan, struct kv_check_room *room);
 /* Applies room->plans. The store must not have changed since they were made. */
 void kv_check_change(struct kv_store *store, const struct wire_check *check,
                      struct kv_check_room *room);

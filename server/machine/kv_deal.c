@@ -50,7 +50,7 @@ static struct kv_prepared_key use_of_effect(const struct kv_dealing *self, size_
         key.use = use_of_read(self->store, effect->key);
     } else if (plan->writes) {
         key.use = KV_USE_WRITES;
-        key.value = kv_check_value(self->store, effect, plan);
+        key.value = kv_check_value(self->store, effect, plan, self->room);
         key.head.version = plan->head.version;
         key.head.expiry = plan->life == 0 ? plan->head.expiry : 0;
         key.life = plan->life;

@@ -59,7 +59,7 @@ size_t kv_copy_count(const struct wire_check *check)
     size_t count = 0;
     for (size_t i = 0; i < check->effect_count; i++) {
         const struct wire_effect *effect = &check->effects[i];
-        count += effect->kind == WIRE_EFFECT_LIVE && find_value(check, effect->key) == NULL;
+        count += wire_effect_types[effect->kind].copies && find_value(check, effect->key) == NULL;
     }
     return count;
 }
@@ -84,7 +84,7 @@ size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *
     if (!wire_kv_has_check(call->op))
         return call->value.size;
     for (size_t i = 0; i < check->effect_count; i++)
-        if (check->effects[i].kind == WIRE_EFFECT_PUT && check->effects[i].value.size > bytes)
+        if (wire_effect_types[check->effects[i].kind].stores && check->effects[i].value.size > bytes)
             bytes = check->effects[i].value.size;
     return bytes;
 }
@@ -95,7 +95,7 @@ struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_chec
     size_t all = 0;
     size_t first = 0;
     for (size_t i = 0; i < check->effect_count; i++) {
-        if (check->effects[i].kind != WIRE_EFFECT_LIVE)
+        if (!wire_effect_types[check->effects[i].kind].copies)
             continue;
         struct kv_found found = kv_store_find(store, check->effects[i].key, false);
         size_t bytes = found.is_there ? found.bytes : 0;

@@ -24,7 +24,7 @@
 
 /* call and check: as wire_kv_call_decode_with has filled them in. */
 bool kv_frees_room(const struct wire_kv_call *call, const struct wire_check *check);
-/* Returns the number of LIVE effects whose value has an unknown size, as no guard names it. */
+/* Returns the number of effects that copy a value of unknown size, as no guard names it. */
 size_t kv_copy_count(const struct wire_check *check);
 /* Returns how many bytes so many of them copy at most. */
 size_t kv_copied_bytes(size_t copies);

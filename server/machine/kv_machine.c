@@ -71,11 +71,16 @@ static bool has_range(const struct kv_machine *self, const struct wire_kv_call *
     return has_one_slot && has_key(self, bounds.from) && call->share == wire_slots_hash_of_all();
 }
 
+static bool may_have_ranges(const struct wire_kv_call *call)
+{
+    return (call->needs & WIRE_FEATURE_RANGES) != 0 && wire_kv_has_check(call->op);
+}
+
 /* Returns true if this partition owns the call's keys. Handlers of the form BODY check their own. */
 static bool has_keys(const struct kv_machine *self, const struct wire_kv_call *call)
 {
     struct span key;
-    bool ours = !call->needs_ranges || !wire_kv_has_check(call->op) || kv_ranges_are_owned(&self->store.share, &self->check);
+    bool ours = !may_have_ranges(call) || kv_ranges_are_owned(&self->store.share, &self->check);
     if (wire_kv_has_one_key(call->op))
         return has_key(self, call->key);
     if (wire_kv_operation(call->op)->form == WIRE_KV_FORM_RANGE)
@@ -368,6 +373,7 @@ static uint64_t subject_of(const struct wire_kv_call *call)
     return hash == SMR_SUBJECT_ALL ? hash + 1 : hash;
 }
 
+/* A reservation does not wait for HOT_KEYS: once it is refused, its coordinator does without it. */
 static struct smr_traits kv_describe(struct span body)
 {
     struct wire_kv_call call;
@@ -379,18 +385,18 @@ static struct smr_traits kv_describe(struct span body)
     return (struct smr_traits){.kind = operations[call.op].kind,
                                .operation = call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op,
                                .right = wire_right_of_kv(body),
-                               .needs = wire_kv_needs(body) | (call.needs_ranges ? WIRE_FEATURE_RANGES : 0),
-                               .is_optional = call.is_optional && call.needs_ranges,
+                               .needs = call.needs & ~(uint64_t)WIRE_FEATURE_HOT_KEYS,
+                               .is_optional = call.is_optional,
                                .subject = subject_of(&call),
                                .value_bytes = kv_value_bytes(&call, &check, kv_copied_bytes(copies)),
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
                                .needs_review = kv_needs_review(&call, &check),
                                .is_for_leader = wire_kv_is_local(call.op),
-                               .may_starve = call.op == WIRE_KV_LOOK && call.needs_ranges,
-                               .scan_weight = call.op == WIRE_KV_SCAN         ? WIRE_SCAN_PAGE_COUNT * KV_PAIR_WEIGHT
-                                              : has_check && call.needs_ranges ? kv_ranges_weight(&check)
-                                                                               : 0,
+                               .may_starve = call.op == WIRE_KV_LOOK && may_have_ranges(&call),
+                               .scan_weight = call.op == WIRE_KV_SCAN  ? WIRE_SCAN_PAGE_COUNT * KV_PAIR_WEIGHT
+                                              : may_have_ranges(&call) ? kv_ranges_weight(&check)
+                                                                       : 0,
                                .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
 }
 
@@ -437,12 +443,8 @@ static enum wire_status kv_apply(void *self, const struct smr_moment *moment, st
     kv_undo_advance(&machine->store.undo, place, moment->log_time_ms);
     kv_contenders_tend(&machine->contenders, moment->log_time_ms);
     machine->is_awaited = false;
-    if ((wire_kv_needs(body) & ~moment->features) != 0 ||
-        wire_kv_call_decode_with(body, &request.call, &machine->check) != WIRE_OK || request.call.op == WIRE_KV_WATCH)
-        return WIRE_STATUS_MALFORMED;
-    if (request.call.needs_ranges && (moment->features & WIRE_FEATURE_RANGES) == 0)
-        return WIRE_STATUS_MALFORMED;
-    if (request.call.has_reservation && (moment->features & WIRE_FEATURE_HOT_KEYS) == 0)
+    if (wire_kv_call_decode_with(body, &request.call, &machine->check) != WIRE_OK ||
+        (request.call.needs & ~moment->features) != 0 || request.call.op == WIRE_KV_WATCH)
         return WIRE_STATUS_MALFORMED;
     if (wire_kv_is_local(request.call.op)) /* older programs refuse it, so it must change no more than that does */
         return run(machine, &request);

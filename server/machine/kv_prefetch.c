@@ -43,10 +43,8 @@ static void add_check(struct round *round, const struct wire_check *check)
 {
     for (size_t i = 0; i < check->guard_count; i++)
         add(round, check->guards[i].key, check->guards[i].kind == WIRE_GUARD_VALUE);
-    for (size_t i = 0; i < check->effect_count; i++) {
-        const enum wire_effect_kind kind = check->effects[i].kind;
-        add(round, check->effects[i].key, kind != WIRE_EFFECT_PUT && kind != WIRE_EFFECT_DELETE);
-    }
+    for (size_t i = 0; i < check->effect_count; i++)
+        add(round, check->effects[i].key, wire_effect_types[check->effects[i].kind].reads);
 }
 
 static void add_swept(struct round *round, struct span bytes)

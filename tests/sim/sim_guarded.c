@@ -100,7 +100,8 @@ static void begin_renewal(const struct sim *sim, struct sim_client *client, int 
     check->guard_count = 1;
     check->guards[0] = (struct wire_guard){
         .kind = WIRE_GUARD_VERSION, .key = sim_peek_key(), .version = sim->lease.version};
-    check->effects[0] = effect_of(WIRE_EFFECT_LIVE, sim_peek_key(), WIRE_RENEWAL);
+    check->effects[0] = effect_of(WIRE_EFFECT_LIVE, sim_peek_key(), 0);
+    check->effects[0].renews = true;
     check->effects[0].life = client->calls[place].life_ms = sim->lease.life_ms;
     client->calls[place].number = sim->lease.number;
     client->calls[place].least = sim->lease.version;

@@ -24,8 +24,8 @@ static struct smr_machine_ops this_version;
 
 static bool is_new(struct span body)
 {
-    return wire_kv_is_any(body) || wire_kv_needs(body) != 0 ||
-           wire_kv_op_of(body) == WIRE_KV_WATCH || wire_kv_is_local(wire_kv_op_of(body));
+    return wire_kv_is_new(body) || wire_kv_op_of(body) == WIRE_KV_WATCH ||
+           wire_kv_is_local(wire_kv_op_of(body));
 }
 
 static struct smr_traits old_describe(struct span body)
@@ -41,7 +41,7 @@ static struct smr_traits old_describe(struct span body)
 static enum wire_status old_apply(void *self, const struct smr_moment *moment, struct span body,
                                   struct wire_writer *answer)
 {
-    assert(wire_kv_needs(body) == 0); /* here the states would part */
+    assert(this_version.describe(body).needs == 0); /* here the states would part */
     return is_new(body) ? WIRE_STATUS_MALFORMED : this_version.apply(self, moment, body, answer);
 }
 

@@ -2,6 +2,7 @@
 
 #include "wire/base/codec.h"
 #include "wire/base/hash.h"
+#include "wire/log/feature.h"
 
 enum { GUARD_VALUES = 4, EFFECT_VALUES = 5, ITEM_VALUES = 4 };
 
@@ -118,8 +119,7 @@ bool wire_check_changes(const struct wire_check *check)
 bool wire_check_is_renewal(const struct wire_check *check)
 {
     const struct wire_effect *effect = check->effects;
-    return check->guard_count == 1 && check->effect_count == 1 &&
-           effect->kind == WIRE_EFFECT_LIVE && effect->amount == WIRE_RENEWAL &&
+    return check->guard_count == 1 && check->effect_count == 1 && effect->renews &&
            effect->life != WIRE_LIFE_EVER && span_equal(effect->key, check->guards[0].key);
 }
 
@@ -155,10 +155,16 @@ bool wire_check_has_ranges(const struct wire_check *check)
     return wire_check_next_range(check, &(size_t){0}, &range);
 }
 
-bool wire_check_needs_ranges(const struct wire_check *check)
+uint64_t wire_check_needs(const struct wire_check *check)
 {
-    return check->guard_count > WIRE_SMALL_CHECK_KEYS_MAX ||
-           check->effect_count > WIRE_SMALL_CHECK_KEYS_MAX || wire_check_has_ranges(check);
+    bool needs_ranges = check->guard_count > WIRE_SMALL_CHECK_KEYS_MAX ||
+                        check->effect_count > WIRE_SMALL_CHECK_KEYS_MAX;
+    for (size_t i = 0; i < check->guard_count; i++)
+        needs_ranges |= check->guards[i].kind == WIRE_GUARD_RANGE;
+    uint64_t needs = needs_ranges ? WIRE_FEATURE_RANGES : 0;
+    for (size_t i = 0; i < check->effect_count; i++)
+        needs |= wire_effect_types[check->effects[i].kind].needs;
+    return needs;
 }
 
 /* An array of *count guards or effects, of so many values each. */
@@ -168,6 +174,17 @@ static void code_count(struct wire_codec codec, size_t *count, uint32_t values)
     WIRE_EXPECT(codec, size % values == 0 && size / values <= WIRE_CHECK_KEYS_MAX);
     if (codec.reads && !codec.in->bad)
         *count = size / values;
+}
+
+/* A LIVE that renews has the lowest amount. */
+static void code_amount(struct wire_codec codec, struct wire_effect *effect)
+{
+    if (codec.reads) {
+        effect->amount = (int64_t)wire_read_uint(codec.in, UINT64_MAX);
+        effect->renews = effect->kind == WIRE_EFFECT_LIVE && effect->amount == INT64_MIN;
+    } else {
+        wire_write_uint(codec.out, (uint64_t)(effect->renews ? INT64_MIN : effect->amount));
+    }
 }
 
 static void code_check(struct wire_codec codec, struct wire_check *check)
@@ -187,7 +204,7 @@ static void code_check(struct wire_codec codec, struct wire_check *check)
         WIRE_CODE_UINT(codec, effect->kind, WIRE_EFFECT_KINDS - 1);
         wire_code_key(codec, &effect->key);
         wire_code_value(codec, &effect->value);
-        wire_code_u64(codec, (uint64_t *)&effect->amount);
+        code_amount(codec, effect);
         wire_code_u64(codec, &effect->life);
     }
 }
@@ -271,21 +288,3 @@ struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome 
 }
 
 WIRE_ITERATOR(wire_checked_next, wire_item, code_item)
-
-/* --- numbers ---------------------------------------------------------------------------------- */
-
-bool wire_number_parse(struct span text, int64_t *number)
-{
-    bool negative = text.size > 0 && text.data[0] == '-';
-    int64_t sum = 0;
-    for (size_t i = negative; i < text.size; i++) {
-        int digit = text.data[i] - '0';
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(sum, 10, &sum) ||
-            __builtin_sub_overflow(sum, digit, &sum))
-            return false;
-    }
-    if (text.size == negative || (!negative && sum == INT64_MIN))
-        return false;
-    *number = negative ? sum : -sum;
-    return true;
-}

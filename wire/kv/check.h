@@ -13,13 +13,14 @@
  * higher one, whatever the key. Pairs from before the group used versions have version 0. A *life*
  * is a TTL, in milliseconds of log time.
  *
- * A *renewal* has one guard, and one LIVE of the same key whose amount is WIRE_RENEWAL. If the pair
- * has a TTL, that is no write: it keeps the version, wakes no watcher, and does not wait for
- * transactions that only read the key. Older programs ignore the amount, and so does a group until
- * it uses the feature RENEWALS: there a renewal is a write, so that a holder needs no upgrade. */
+ * A *renewal* has one guard, and one LIVE of the same key that `renews`. If the pair has a TTL, that
+ * is no write: it keeps the version, wakes no watcher, and does not wait for transactions that only
+ * read the key. Older programs ignore that field, and so does a group until it uses the feature
+ * RENEWALS: there a renewal is a write, so that a holder needs no upgrade. */
 #ifndef MADKV_WIRE_CHECK_H
 #define MADKV_WIRE_CHECK_H
 
+#include "wire/kv/effect.h"
 #include "wire/kv/range.h"
 
 enum wire_guard_kind {
@@ -38,30 +39,6 @@ struct wire_guard {
     struct span value;         /* of VALUE and RANGE */
 };
 
-enum wire_effect_kind {
-    WIRE_EFFECT_GET,    /* answer the value */
-    WIRE_EFFECT_PUT,    /* set it */
-    WIRE_EFFECT_DELETE, /* remove the key */
-    WIRE_EFFECT_ADD,  /* add to the number that the value is; a key that is not there counts as 0 */
-    WIRE_EFFECT_LIVE, /* set the life of a key that is there, and leave its value */
-    WIRE_EFFECT_SCAN, /* answer a page of a range; only if no effect writes */
-    WIRE_EFFECT_KINDS
-};
-
-#define WIRE_LIFE_EVER 0                                   /* the pair stays until it is removed */
-#define WIRE_LIFE_KEEP UINT64_MAX                          /* the pair keeps its TTL */
-#define WIRE_LIFE_MS_MAX (100ull * 366 * 24 * 3600 * 1000) /* longer: refused */
-
-#define WIRE_RENEWAL INT64_MIN
-
-struct wire_effect {
-    enum wire_effect_kind kind; /* what is done */
-    struct span key;            /* to which key */
-    struct span value;          /* of PUT and SCAN */
-    int64_t amount;             /* of ADD; of LIVE: see WIRE_RENEWAL */
-    uint64_t life;              /* of PUT, ADD and LIVE: milliseconds, or one of the two above */
-};
-
 /* It takes over 100 KB: set the counts, and do not zero or copy it for each call. */
 struct wire_check {
     size_t guard_count;                              /* how many are filled in */
@@ -69,11 +46,6 @@ struct wire_check {
     size_t effect_count;                             /* how many are filled in */
     struct wire_effect effects[WIRE_CHECK_KEYS_MAX]; /* in order; no key is changed twice */
 };
-
-static inline bool wire_effect_changes(enum wire_effect_kind kind)
-{
-    return kind != WIRE_EFFECT_GET && kind != WIRE_EFFECT_SCAN;
-}
 
 /* Returns NULL if the check is valid, else a message that says what is wrong. */
 const char *wire_check_fault(const struct wire_check *check);
@@ -89,26 +61,14 @@ bool wire_check_next_range(const struct wire_check *check, size_t *index, struct
 /* Returns true if the key at that index is the first one of a range. */
 bool wire_check_is_range(const struct wire_check *check, size_t index);
 bool wire_check_has_ranges(const struct wire_check *check);
-/* Returns true if it has ranges, or more keys than a group without the feature RANGES takes. */
-bool wire_check_needs_ranges(const struct wire_check *check);
+/* Returns the features that its guards, its effects and their number need. */
+uint64_t wire_check_needs(const struct wire_check *check);
 
 void wire_check_encode(const struct wire_check *check, struct wire_writer *out);
 /* Also MALFORMED where wire_check_fault finds something. Spans point into bytes. */
 enum wire_error wire_check_decode(struct span bytes, struct wire_check *check);
 /* Returns its first key, or no bytes, without decoding the rest. */
 struct span wire_check_first_key(struct span bytes);
-
-/* The outcome. HELD comes with an item for each effect, NOT_HELD with one for each guard, the
- * others with none. Only HELD changes anything. The failed guard's item has the current value, so a
- * client can retry without reading first. */
-enum wire_check_outcome {
-    WIRE_CHECK_HELD,      /* all effects happened */
-    WIRE_CHECK_NOT_HELD,  /* guard `which` failed */
-    WIRE_CHECK_NO_NUMBER, /* effect `which` adds to something that is no whole number of 64 bits */
-    WIRE_CHECK_OUT_OF_RANGE, /* the sum of effect `which` overflows 64 bits */
-    WIRE_CHECK_TOO_LARGE,    /* effect `which` makes the answer or the copies too large */
-    WIRE_CHECK_OUTCOMES
-};
 
 struct wire_item {
     bool found;        /* the key was there before */
@@ -129,8 +89,5 @@ void wire_checked_add(struct wire_writer *out, const struct wire_item *item);
 struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome *outcome,
                                      size_t *which);
 bool wire_checked_next(struct wire_reader *list, struct wire_item *item);
-
-/* Parses digits with an optional minus sign. Returns false unless they fit 64 bits. */
-bool wire_number_parse(struct span text, int64_t *number);
 
 #endif

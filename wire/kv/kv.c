@@ -100,7 +100,8 @@ static bool names_era(struct span body)
     return wire_fill_names_era(&fill);
 }
 
-uint64_t wire_kv_needs(struct span body)
+/* The features that the operation of a body needs. */
+static uint64_t needs_of(struct span body)
 {
     enum wire_kv_op op = wire_kv_op_of(body);
     uint64_t needs = wire_kv_operation(op)->needs;
@@ -201,7 +202,7 @@ static enum wire_error judge_part(struct wire_kv_call *call, struct wire_check *
     struct wire_decide decide = {0};
     enum wire_error error = call->op == WIRE_KV_TRY ? wire_try_decode(call->value, &try, part)
                                                     : wire_decide_decode(call->value, &decide, part);
-    call->has_reservation = try.reservation != 0 || decide.reservation != 0;
+    call->needs |= try.reservation != 0 || decide.reservation != 0 ? WIRE_FEATURE_HOT_KEYS : 0;
     return error;
 }
 
@@ -263,7 +264,7 @@ enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call
 enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call *call, struct wire_check *check)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    struct wire_kv_call read = {0};
+    struct wire_kv_call read = {.needs = needs_of(bytes)};
     uint32_t values = wire_read_array(&in);
     unsigned code = (unsigned)wire_read_uint(&in, WIRE_KV_ANY | (WIRE_KV_ANY - 1));
     read.op = (enum wire_kv_op)(code & ~(unsigned)WIRE_KV_ANY);
@@ -272,12 +273,12 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         return WIRE_MALFORMED;
     if (wire_kv_has_form(read.op)) {
         read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
-        read.is_optional = wire_kv_is_optional(bytes);
         read.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
         if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
             return WIRE_MALFORMED;
-        read.needs_ranges =
-            bytes.size > WIRE_COMMAND_BYTES_MAX || (wire_kv_has_check(read.op) && wire_check_needs_ranges(check));
+        read.needs |= bytes.size > WIRE_COMMAND_BYTES_MAX ? WIRE_FEATURE_RANGES : 0;
+        read.needs |= wire_kv_has_check(read.op) ? wire_check_needs(check) : 0;
+        read.is_optional = (read.needs & WIRE_FEATURE_RANGES) != 0 && wire_kv_is_optional(bytes);
         *call = read;
         return WIRE_OK;
     }
@@ -289,8 +290,8 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         read.limit = long_scan ? wire_read_uint(&in, UINT64_MAX) : 0;
         read.keys_only = long_scan && wire_read_bool(&in);
         read.share = values >= SHARE_SCAN_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
-        read.needs_ranges = values == REVERSE_SCAN_VALUES;
-        read.reverse = read.needs_ranges && wire_read_bool(&in);
+        read.needs |= values == REVERSE_SCAN_VALUES ? WIRE_FEATURE_RANGES : 0;
+        read.reverse = values == REVERSE_SCAN_VALUES && wire_read_bool(&in);
         ok = ok && wire_kv_key_ok(read.value);
     } else if (values == 3) {
         read.value = wire_read_bin(&in, WIRE_VALUE_BYTES_MAX);

@@ -51,8 +51,7 @@ struct wire_kv_call {
     uint64_t share;    /* of SCAN: the hash slots that the client expects there (wire/kv/move.h) */
     bool peeks;        /* of LOOK: it needs no feature */
     bool is_optional;  /* of a call with a check: its client would rather be refused than wait for RANGES */
-    bool needs_ranges; /* set by the decoder: it needs the feature RANGES, beside those of wire_kv_needs */
-    bool has_reservation; /* likewise, of TRY and DECIDE: it is malformed without the feature HOT_KEYS */
+    uint64_t needs;    /* set by the decoder: the features that the group must use */
 };
 
 static inline struct wire_bounds wire_kv_bounds(const struct wire_kv_call *scan)
@@ -73,6 +72,12 @@ static inline enum wire_kv_op wire_kv_op_of(struct span body)
 static inline bool wire_kv_is_any(struct span body)
 {
     return body.size > 1 && (body.data[1] & WIRE_KV_ANY) != 0;
+}
+
+/* Returns true if some released program lacks the body's operation, or refuses its bytes. */
+static inline bool wire_kv_is_new(struct span body)
+{
+    return wire_kv_is_any(body) || wire_kv_operation(wire_kv_op_of(body))->needs != 0;
 }
 
 static inline bool wire_kv_is_read(enum wire_kv_op op)
@@ -112,7 +117,7 @@ static inline bool wire_kv_has_check(enum wire_kv_op op)
     return wire_kv_operation(op)->form == WIRE_KV_FORM_CHECK;
 }
 
-/* Returns wire_kv_call.is_optional of a body that decodes. */
+/* Returns true if a body that decodes was encoded with wire_kv_call.is_optional. */
 static inline bool wire_kv_is_optional(struct span body)
 {
     return wire_kv_is_any(body) && wire_kv_has_check(wire_kv_op_of(body));
@@ -132,9 +137,6 @@ static inline bool wire_kv_has_form(enum wire_kv_op op)
 
 /* Some bytes, and among them neither white space nor NUL: one field of a line (CONTRACT, section 3). */
 bool wire_kv_is_text(struct span bytes);
-
-/* The features that a call needs to be in use, out of a body that decodes. */
-uint64_t wire_kv_needs(struct span body);
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out);
 /* Likewise, into a new buf with one reference. */

@@ -7,7 +7,7 @@
  *     name      in figures: kv.put_calls
  *     kind      enum wire_kv_kind
  *     right     the least right of a client's key (wire/auth/rights.h)
- *     needs     the features that the group must use, as named in wire/kv/kv.c. wire_kv_needs has
+ *     needs     the features that the group must use, as named in wire/kv/kv.c. needs_of there has
  *               the exceptions that depend on the call's arguments
  *     family    enum wire_kv_family
  *     form      enum wire_kv_form

@@ -142,7 +142,7 @@ static const char *encode(const struct execution *self, const struct part *part,
     wire_check_encode(&check, place->room);
     call->op = wire_check_changes(&check) ? WIRE_KV_CHECK : WIRE_KV_LOOK;
     call->value = wire_writer_span(place->room);
-    call->is_optional = !execution_is_once(self) && wire_check_needs_ranges(&check);
+    call->is_optional = !execution_is_once(self) && wire_check_needs(&check) != 0;
     return NULL;
 }
 

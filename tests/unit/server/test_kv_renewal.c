@@ -30,7 +30,7 @@ static enum wire_status apply(enum wire_kv_op op, enum wire_effect_kind kind, ui
     struct wire_item item = {0};
     check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_PRESENT, .key = span_text("k")};
     check.effects[0] =
-        (struct wire_effect){kind, span_text("k"), span_text("v"), WIRE_RENEWAL, life};
+        (struct wire_effect){kind, span_text("k"), span_text("v"), .life = life, .renews = true};
     wire_check_encode(&check, &part);
     wire_try_encode(&(struct wire_try){.deal = {3, 7, 1}, .part = wire_writer_span(&part)}, &try);
     wire_kv_call_encode(

@@ -99,8 +99,9 @@ static enum wire_status answer_partition(int side, const struct wire_message *re
         return WIRE_STATUS_OK;
     if (request->request.kind != WIRE_CALL_READ && refusals[side] != WIRE_STATUS_OK)
         return refusals[side];
-    if (wire_kv_needs(buf_span(request->payload)) == WIRE_FEATURE_WAITS &&
-        refusal_of_renew != WIRE_STATUS_OK)
+    struct wire_kv_call call;
+    if (wire_kv_call_decode(buf_span(request->payload), &call) == WIRE_OK &&
+        call.needs == WIRE_FEATURE_WAITS && refusal_of_renew != WIRE_STATUS_OK)
         return refusal_of_renew;
     if (meanwhile != NULL)
         meanwhile();

@@ -84,9 +84,10 @@ static void draw(struct wire_check *check, enum way way)
     for (size_t i = 0; i < EACH; i++) {
         check->guards[i].kind = WIRE_GUARD_PRESENT;
         check->guards[i].key = key_of(true, wire_random_below(&dice, KEYS));
-        check->effects[i] = (struct wire_effect){
-            reads ? WIRE_EFFECT_GET : wire_random_below(&dice, WIRE_EFFECT_SCAN),
-            key_of(false, first + i), span_text("1"), 1, lives[wire_random_below(&dice, 5)]};
+        check->effects[i] = (struct wire_effect){reads ? WIRE_EFFECT_GET
+                                                       : wire_random_below(&dice, WIRE_EFFECT_SCAN),
+                                                 key_of(false, first + i), span_text("1"), 1,
+                                                 .life = lives[wire_random_below(&dice, 5)]};
     }
     for (uint64_t left = wire_random_below(&dice, way == HOME_DECIDES ? 2 : 3); left > 0; left--) {
         uint64_t at = wire_random_below(&dice, EACH);

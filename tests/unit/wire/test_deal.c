@@ -31,7 +31,7 @@ static enum wire_error read_call(enum wire_kv_op op, struct wire_kv_call *call,
     wire_kv_call_encode(&sent, &out);
     enum wire_error error = wire_kv_call_decode_with(wire_writer_span(&out), call, check);
     uint64_t needs = wire_kv_is_read(op) ? 0 : WIRE_FEATURE_VERSIONS | WIRE_FEATURE_DEALS;
-    ck_assert_uint_eq(wire_kv_needs(wire_writer_span(&out)), needs);
+    ck_assert(error != WIRE_OK || (call->needs & ~(uint64_t)WIRE_FEATURE_HOT_KEYS) == needs);
     ck_assert(error != WIRE_OK || (call->op == op && span_equal(call->value, sent.value)));
     wire_writer_free(&out);
     return error;

@@ -89,6 +89,13 @@ TEST(test_kv_call_without_text_has_a_form_of_its_own)
     ck_assert_int_eq(decode_call(WIRE_KV_PUT, good, span_text(""), true), WIRE_MALFORMED);
 }
 
+static uint64_t needs_of(const struct wire_writer *body)
+{
+    struct wire_kv_call call;
+    ck_assert_int_eq(wire_kv_call_decode(wire_writer_span(body), &call), WIRE_OK);
+    return call.needs;
+}
+
 TEST(test_kv_only_changes_without_text_need_a_feature)
 {
     for (int i = 0; i < WIRE_KV_CHECK * 2; i++) {
@@ -97,7 +104,7 @@ TEST(test_kv_only_changes_without_text_need_a_feature)
         struct wire_writer out = {0};
         wire_kv_call_encode(&call, &out);
         bool needs = i % 2 == 1 && !wire_kv_is_read(call.op);
-        ck_assert_uint_eq(wire_kv_needs(wire_writer_span(&out)), needs ? WIRE_FEATURE_ANY_BYTES : 0);
+        ck_assert_uint_eq(needs_of(&out), needs ? WIRE_FEATURE_ANY_BYTES : 0);
         wire_writer_free(&out);
     }
 }
@@ -145,7 +152,7 @@ TEST(test_kv_scan_for_less_has_a_form_of_its_own)
         call.keys_only = i >= 2;
         wire_kv_call_encode(&call, &out);
         ck_assert_uint_gt(out.size, size);
-        ck_assert_uint_eq(wire_kv_needs(wire_writer_span(&out)), 0);
+        ck_assert_uint_eq(needs_of(&out), 0);
         ck_assert_int_eq(wire_kv_call_decode(wire_writer_span(&out), &read), WIRE_OK);
         ck_assert(read.after && read.limit == call.limit && read.keys_only == call.keys_only);
     }
@@ -163,7 +170,7 @@ TEST(test_kv_look_that_peeks_needs_no_feature)
         struct wire_kv_call call = {.op = WIRE_KV_LOOK, .value = wire_writer_span(&body), .peeks = peeks != 0};
         wire_writer_clear(&out);
         wire_kv_call_encode(&call, &out);
-        ck_assert_uint_eq(wire_kv_needs(wire_writer_span(&out)), peeks != 0 ? 0 : WIRE_FEATURE_VERSIONS);
+        ck_assert_uint_eq(needs_of(&out), peeks != 0 ? 0 : WIRE_FEATURE_VERSIONS);
         ck_assert_int_eq(wire_kv_call_decode(wire_writer_span(&out), &read), WIRE_OK);
         ck_assert(read.op == WIRE_KV_LOOK && read.peeks == call.peeks);
     }
