@@ -417,7 +417,7 @@ static bool is_reply_of(const struct client_core *core, const struct group *grou
     if (message->type != WIRE_MESSAGE_REPLY || sender == CLIENT_SENDER_LEFT_OVER)
         return false;
     /* Whoever is there instead of who was meant may be of any group and cluster, and says just that. */
-    return sender != CLIENT_SENDER_STRANGER || message->reply.status == WIRE_STATUS_WRONG_GROUP;
+    return sender != CLIENT_SENDER_STRANGER || (message->reply.status == WIRE_STATUS_WRONG_GROUP && !message->reply.is_forwarded);
 }
 
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,

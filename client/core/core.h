@@ -168,9 +168,10 @@ struct client_done {
     void *context;               /* as it was given */
     bool is_advice;              /* likewise */
     bool is_ask;                 /* of client_core_ask: result is the answer as it is */
-    uint64_t session;            /* of such a call that is OK: that field of the reply. Of an UNKNOWN write: its own */
     wire_replica leader;         /* of such a call that is OK: the leader that the reply names */
     uint32_t partition;          /* of an UNKNOWN write: where it was sent */
+    uint64_t session;            /* of an UNKNOWN write: its own */
+    wire_slot slot;              /* of a PAUSE or RESUME that is OK: as in REPLY */
     enum wire_kv_op op;          /* of any other call: which it was */
     enum client_outcome outcome; /* of reads never UNKNOWN */
     enum client_reason reason;   /* NONE if OK */

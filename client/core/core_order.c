@@ -44,8 +44,7 @@ static bool send_ahead(struct client_core *core, struct group *group, struct cal
     request->to = before->to;
     request->epoch = before->epoch;
     request->sent = core->now;
-    struct wire_request_body *sent = session_send(core, request, request->to, false);
-    sent->lowest = wire_lowest_with_gap(sent->lowest, request->gap);
+    session_send(core, request, request->to, false)->gap = request->gap;
     return true;
 }
 

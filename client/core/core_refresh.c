@@ -144,7 +144,7 @@ static void note_answer(struct client_core *core, const struct wire_message *rep
 {
     struct refresh *self = &core->refresh;
     self->tag = 0;
-    if (reply->reply.session != 0)
+    if (reply->reply.serves)
         client_home_note_served(&core->home, self->asked);
     if (reply->reply.leader != WIRE_NO_REPLICA)
         self->to.replica = reply->reply.leader;

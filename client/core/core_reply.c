@@ -66,7 +66,7 @@ static void ok_open(struct client_core *core, const struct answer *answer)
 
 static void ok_ask(struct client_core *core, const struct answer *answer)
 {
-    struct client_done done = {.session = answer->message->reply.session, .leader = answer->reply.leader,
+    struct client_done done = {.slot = answer->message->reply.slot, .leader = answer->reply.leader,
                                .result = buf_ref(answer->message->payload)};
     call_end(core, answer->request->call, CLIENT_OK, CLIENT_REASON_NONE, &done);
 }
@@ -86,7 +86,7 @@ static void on_ok(struct client_core *core, const struct answer *answer)
     if (answer->request->purpose != REQUEST_FOR_OPEN || answer->group->path.trouble != CLIENT_TROUBLE_SESSION)
         path_recover(&answer->group->path);
     if (answer->request->kind == WIRE_CALL_READ && core->shape.map.protocol != WIRE_PROTOCOL_CHAIN)
-        path_set_spreads(&answer->group->path, answer->message->reply.session != 0);
+        path_set_spreads(&answer->group->path, answer->message->reply.spreads);
     if (session_is_current(answer->group, answer->request))
         answer->group->sessions[answer->request->session_index].seen = core->now;
     if (answer->last && answer->request->watch == NULL)
@@ -126,8 +126,7 @@ static bool is_outside(const struct answer *answer, wire_replica leader)
 /* The replica cannot answer this read, but others. So it keeps its turns. */
 static bool is_for_leader(const struct answer *answer)
 {
-    return answer->last && answer->request->spread && answer->reply.status == WIRE_STATUS_NOT_LEADER &&
-           answer->message->reply.session != 0;
+    return answer->last && answer->request->spread && answer->message->reply.is_for_leader;
 }
 
 /* A refused write leaves a partition that has lost its key. That partition may be stopping, and the next send there
@@ -171,7 +170,7 @@ static void on_elsewhere(struct client_core *core, const struct answer *answer)
 static void on_overload(struct client_core *core, const struct answer *answer)
 {
     bool full = answer->reply.status == WIRE_STATUS_FULL;
-    if (!full && inquiry_note_busy(core, answer->group, answer->request, answer->message->reply.session != 0)) {
+    if (!full && inquiry_note_busy(core, answer->group, answer->request, answer->message->reply.was_dropped)) {
         request_enqueue(core, answer->request);
         return;
     }
@@ -351,8 +350,8 @@ static struct path_reply read_reply(const struct client_core *core, const struct
                  : body->tag == REQUEST_LEADER_TAG                 ? PATH_OF_QUESTION
                  : request != NULL && serial > request->sends.last ? PATH_OF_COPY
                                                                    : PATH_OF_CALL;
-    reply.status = (enum wire_status)(body->status & ~WIRE_REPLY_FORWARDED);
-    reply.is_forwarded = reply.status != body->status;
+    reply.status = (enum wire_status)body->status;
+    reply.is_forwarded = body->is_forwarded;
     reply.from = reply.is_forwarded && path->state != PATH_SEEKING ? path->leader : hop;
     if (reply.is_forwarded || reply.status == WIRE_STATUS_WRONG_GROUP)
         return reply;

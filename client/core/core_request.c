@@ -297,7 +297,7 @@ void group_ask_who_leads(struct client_core *core, const struct group *group, st
 {
     struct wire_request_body *sent = group_send(core, group, question.to, WIRE_CALL_LEADER, NULL);
     sent->tag = REQUEST_LEADER_TAG;
-    sent->number = question.known.round;
-    sent->lowest = question.known.replica;
+    sent->known_round = question.known.round;
+    sent->known_replica = question.known.replica;
     core->counters.questions++;
 }

@@ -83,8 +83,7 @@ static void ask_peer(const struct guest *self, const struct wire_message *ask, s
     struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK,
                                           WIRE_ROLE_GROUP, ask->snapshot_ask.peer);
     m->snapshot_ask = ask->snapshot_ask;
-    if (m->snapshot_ask.from == m->snapshot_ask.snapshot && m->snapshot_ask.from > 1)
-        m->snapshot_ask.from--; /* else the peer takes it for a backup (smr/snapshot/streamer.c) */
+    m->snapshot_ask.reader = WIRE_READER_GUEST;
     m->payload = buf_ref(ask->payload);
 }
 

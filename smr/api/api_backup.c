@@ -44,7 +44,7 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
                         out);
     self->reader = (struct reader){.client = m->client,
                                    .until = now + SILENCE,
-                                   .is_backup = m->snapshot_ask.from == m->snapshot_ask.snapshot};
+                                   .is_backup = m->snapshot_ask.reader == WIRE_READER_BACKUP};
     struct wire_message *n =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER);
     n->snapshot_ask = m->snapshot_ask;

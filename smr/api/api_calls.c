@@ -27,6 +27,7 @@ void api_describe_call(struct call *call, const struct api_request *request)
     call->session = m->request.session;
     call->number = m->request.number;
     call->lowest = m->request.lowest;
+    call->gap = m->request.gap;
     call->cost = request->cost;
 }
 
@@ -144,7 +145,12 @@ void api_send_reply(struct api *self, const struct wire_client *client, uint64_t
         .status = (uint8_t)answer->status,
         .leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica,
         .ballot = self->leader,
-        .session = answer->session};
+        .session = answer->session,
+        .slot = answer->slot,
+        .spreads = answer->spreads,
+        .serves = answer->serves,
+        .is_for_leader = answer->is_for_leader,
+        .was_dropped = answer->was_dropped};
     struct wire_message *m;
     if (client->is_forwarded && !api_still_admits(self, client))
         return; /* the door closes a direct connection */
@@ -169,13 +175,12 @@ void api_reply(struct api *self, const struct wire_client *client, uint64_t clie
         self->counters.replies++;
 }
 
-void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, uint64_t session,
-                     struct buf *payload, struct smr_out *out)
+void api_answer_call(struct api *self, uint64_t tag, const struct api_answer *answer,
+                     struct smr_out *out)
 {
-    const struct api_answer answer = {.status = status, .session = session, .payload = payload};
     struct call *call = api_find_call(self, tag);
     if (call != NULL)
-        close_call(self, call, &answer, out);
+        close_call(self, call, answer, out);
     else
         self->counters.results_unclaimed++;
 }

@@ -108,7 +108,7 @@ static void refuse_order(struct api *self, uint64_t tag, enum wire_status status
 {
     const struct wire_ordered_body result = {.tag = tag, .status = (uint8_t)status};
     tell_result(self, &result, NULL, out);
-    api_answer_call(self, tag, status, 0, NULL, out);
+    api_answer_call(self, tag, &(struct api_answer){.status = status}, out);
 }
 
 void api_take_conducted(struct api *self, wire_time now, const struct wire_message *m,
@@ -120,8 +120,15 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
     } else if (!m->conducted.order) {
         if (m->conducted.status == WIRE_STATUS_OK)
             api_note_cost(self, m->conducted.tag, 0, m->payload);
-        api_answer_call(self, m->conducted.tag, (enum wire_status)m->conducted.status,
-                        call != NULL && call->read ? self->reads_spread : 0, m->payload, out);
+        const enum wire_status status = (enum wire_status)m->conducted.status;
+        const bool is_spread = call != NULL && call->read && self->reads_spread;
+        const struct api_answer answer = {status,
+                                          .spreads = is_spread && status == WIRE_STATUS_OK,
+                                          .is_for_leader =
+                                              is_spread && status == WIRE_STATUS_NOT_LEADER,
+                                          .was_dropped = is_spread && status == WIRE_STATUS_BUSY,
+                                          .payload = m->payload};
+        api_answer_call(self, m->conducted.tag, &answer, out);
     } else if (call == NULL || !self->leading) {
         refuse_order(self, m->conducted.tag, WIRE_STATUS_NOT_LEADER, out);
     } else if (!api_still_admits(self, &call->client)) { /* it may have waited long for locks */
@@ -139,7 +146,7 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
 static struct wire_ordered_body ordered_of(const struct api_result *result, uint64_t tag)
 {
     return (struct wire_ordered_body){
-        .tag = tag, .status = (uint8_t)result->status, .repeated = result->session != 0};
+        .tag = tag, .status = (uint8_t)result->status, .repeated = result->is_repeated};
 }
 
 /* The conductor knows such a command by tag 0. */

@@ -48,7 +48,7 @@ static void tell_address(struct api *self, const struct wire_client *caller, str
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
     s->forward = (struct wire_forward_body){
-        .peer = self->leader.replica, .kind = WIRE_CALL_ADDRESS, .session = connection};
+        .peer = self->leader.replica, .request = {.kind = WIRE_CALL_ADDRESS, .session = connection}};
     s->payload = buf_copy(span_of(&caller->address, sizeof caller->address));
 }
 
@@ -68,15 +68,11 @@ void api_forward_request(struct api *self, const struct wire_message *m, struct 
     tell_address(self, &caller, out);
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
-    s->forward = (struct wire_forward_body){.peer = self->leader.replica,
-                                            .caller = caller,
-                                            .tag = m->request.tag,
-                                            .kind = m->request.kind ^ WIRE_CALL_FORWARDED,
-                                            .session = m->request.session,
-                                            .number = m->request.number,
-                                            .lowest = m->request.lowest};
+    s->forward = (struct wire_forward_body){
+        .peer = self->leader.replica, .caller = caller, .request = m->request};
+    s->forward.request.kind ^= WIRE_CALL_FORWARDED;
     s->payload = buf_ref(m->payload);
-    self->counters.requests_forwarded += s->forward.kind < WIRE_CALL_LEADER;
+    self->counters.requests_forwarded += s->forward.request.kind < WIRE_CALL_LEADER;
 }
 
 /* The leader begins further large reads only as fast as their answers arrive here (load.h). */
@@ -85,14 +81,13 @@ static void send_receipt(struct api *self, const struct wire_message *m, struct 
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
     s->forward = (struct wire_forward_body){
-        .peer = m->forwarded.peer, .kind = WIRE_CALL_RECEIPT, .number = m->payload->size};
+        .peer = m->forwarded.peer, .request = {.kind = WIRE_CALL_RECEIPT, .number = m->payload->size}};
     s->payload = buf_copy(span_of(NULL, 0));
 }
 
 void api_receive_forwarded(struct api *self, const struct wire_message *m, struct smr_out *out)
 {
-    const struct wire_forwarded_body *answer = &m->forwarded;
-    const struct wire_client *caller = &answer->caller;
+    const struct wire_client *caller = &m->forwarded.caller;
     if (m->payload->size >= WIRE_LARGE_BYTES)
         send_receipt(self, m, out);
     if (caller->size <= PROCESS_BYTES ||
@@ -104,11 +99,8 @@ void api_receive_forwarded(struct api *self, const struct wire_message *m, struc
         smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
     s->client = *caller;
     s->client.size -= PROCESS_BYTES;
-    s->reply = (struct wire_reply_body){.tag = answer->tag,
-                                        .status = answer->status | WIRE_REPLY_FORWARDED,
-                                        .leader = answer->leader,
-                                        .ballot = answer->ballot,
-                                        .session = answer->session};
+    s->reply = m->forwarded.reply;
+    s->reply.is_forwarded = true;
     s->payload = buf_ref(m->payload);
 }
 
@@ -117,7 +109,7 @@ void api_receive_forwarded(struct api *self, const struct wire_message *m, struc
 /* When a crowd comes, a forwarded ping may overtake the direct one, which waits behind its client's
  * calls. An answer would make that client send all of them again, through the follower. */
 static bool is_ping_of_crowd(const struct api *self, wire_time now,
-                             const struct wire_forward_body *call)
+                             const struct wire_request_body *call)
 {
     return call->kind == WIRE_CALL_TOPOLOGY && self->queue.count >= CROWD_CALLS &&
            now - self->queue.since < CROWD_READ_WITHIN;
@@ -125,8 +117,8 @@ static bool is_ping_of_crowd(const struct api *self, wire_time now,
 
 static void note_address(struct api *self, const struct wire_message *m)
 {
-    struct far_client *far = &self->far_clients[m->forward.session % API_FAR_CLIENTS];
-    *far = (struct far_client){.connection = m->forward.session};
+    struct far_client *far = &self->far_clients[m->forward.request.session % API_FAR_CLIENTS];
+    *far = (struct far_client){.connection = m->forward.request.session};
     if (m->payload->size == sizeof far->address)
         memcpy(&far->address, buf_span(m->payload).data, sizeof far->address);
 }
@@ -147,21 +139,17 @@ void api_receive_forward(struct api *self, wire_time now, const struct wire_mess
         .type = WIRE_MESSAGE_REQUEST,
         .sender = {.cluster = self->self.cluster, .group = self->self.group},
         .client = call->caller,
-        .request = {.tag = call->tag,
-                    .kind = call->kind,
-                    .session = call->session,
-                    .number = call->number,
-                    .lowest = call->lowest},
+        .request = call->request,
         .payload = m->payload};
-    if (call->kind == WIRE_CALL_RECEIPT) {
-        smr_load_note_receipt(&self->load, now, call->peer, call->number);
+    if (call->request.kind == WIRE_CALL_RECEIPT) {
+        smr_load_note_receipt(&self->load, now, call->peer, call->request.number);
         return;
     }
-    if (call->kind == WIRE_CALL_ADDRESS) {
+    if (call->request.kind == WIRE_CALL_ADDRESS) {
         note_address(self, m);
         return;
     }
-    if (is_ping_of_crowd(self, now, call))
+    if (is_ping_of_crowd(self, now, &call->request))
         return;
     if (call->caller.size == WIRE_CLIENT_ID_BYTES_MAX) {
         self->counters.senseless_messages++;
@@ -182,13 +170,8 @@ struct wire_message *api_reply_through_follower(struct api *self, const struct w
 {
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARDED, WIRE_ROLE_ACCEPTOR);
-    s->forwarded = (struct wire_forwarded_body){.peer = client->bytes[client->size - 1],
-                                                .caller = *client,
-                                                .tag = reply->tag,
-                                                .status = reply->status,
-                                                .leader = reply->leader,
-                                                .ballot = reply->ballot,
-                                                .session = reply->session};
+    s->forwarded = (struct wire_forwarded_body){
+        .peer = client->bytes[client->size - 1], .caller = *client, .reply = *reply};
     s->forwarded.caller.size--;
     return s;
 }

@@ -42,10 +42,10 @@ void api_finish_proof(struct api *self, wire_time now, const struct api_result *
     if (!health->is_open || result->tag >> 32 != self->health_number)
         return;
     health->is_open = false;
-    if (result->session == 0)
+    if (result->slot == 0)
         return; /* the proposer refused it */
     memmove(&health->proofs[1], &health->proofs[0], (HEALTH_PROOFS - 1) * sizeof health->proofs[0]);
-    health->proofs[0] = (struct proof){.slot = result->session, .at = now};
+    health->proofs[0] = (struct proof){.slot = result->slot, .at = now};
     health->is_awaited = false;
 }
 

@@ -96,7 +96,7 @@ static void drop(struct api *self, struct queued_call *queued)
 static void refuse(struct api *self, struct queued_call *queued, enum wire_status status,
                    struct smr_out *out)
 {
-    const struct api_answer answer = {.status = status, .session = status == WIRE_STATUS_BUSY};
+    const struct api_answer answer = {.status = status, .was_dropped = status == WIRE_STATUS_BUSY};
     if (!queued->is_invited)
         api_send_reply(self, &queued->call.client, queued->call.client_tag, &answer, out);
     api_note_activity(self,
@@ -228,7 +228,7 @@ bool api_queue(struct api *self, wire_time now, struct api_request *request, str
     } else if (has_room_for_call(self, request)) {
         fill(self, now, add(self, now, request), request);
     } else {
-        const struct api_answer dropped = {.status = WIRE_STATUS_BUSY, .session = true};
+        const struct api_answer dropped = {.status = WIRE_STATUS_BUSY, .was_dropped = true};
         api_send_reply(self, &m->client, m->request.tag, &dropped, out);
         api_note_activity(self,
                           &(struct smr_ended_call){&m->client, dropped.status,
@@ -261,7 +261,8 @@ static void begin(struct api *self, wire_time now, struct queued_call *queued, s
                                          .kind = call->kind,
                                          .session = call->session,
                                          .number = call->number,
-                                         .lowest = call->lowest},
+                                         .lowest = call->lowest,
+                                         .gap = call->gap},
                              .payload = buf_ref(call->body)};
     const wire_time queued_at = call->taken_at;
     drop(self, queued);

@@ -231,7 +231,7 @@ void api_note_answer(struct api *self, uint64_t session, size_t size)
  * goes on. */
 bool api_answer_fits(const struct api *self, const struct wire_message *m)
 {
-    uint64_t ahead = m->request.number - wire_lowest_of(m->request.lowest);
+    uint64_t ahead = m->request.number - m->request.lowest;
     uint64_t size = self->write_answer_sizes[m->request.session % API_SESSION_PLACES];
     return ahead >= WIRE_SESSION_WINDOW ||
            ahead * size <= (uint64_t)WIRE_SESSION_ANSWER_BYTES / 4 * 3;

@@ -48,7 +48,7 @@ bool api_means_us(const struct api *self, const struct wire_message *m)
 static bool fits_batch(const struct wire_message *m)
 {
     return m->request.kind < WIRE_CALL_KINDS && m->request.number <= WIRE_CALL_NUMBER_MAX &&
-           wire_lowest_of(m->request.lowest) <= WIRE_CALL_NUMBER_MAX &&
+           m->request.lowest <= WIRE_CALL_NUMBER_MAX &&
            m->payload->size <= WIRE_LARGE_COMMAND_BYTES_MAX;
 }
 
@@ -69,7 +69,7 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_NOT_LEADER; /* also from the leader: the reply's header names it */
     if (!fits_batch(m) || !body_fits(request))
         return WIRE_STATUS_MALFORMED;
-    if (wire_gap_of(m->request.lowest) != 0 && request->reach != SMR_REACH_OWN)
+    if (m->request.gap != 0 && request->reach != SMR_REACH_OWN)
         return WIRE_STATUS_MALFORMED; /* it might lock keys that its predecessor needs */
     if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
@@ -93,8 +93,7 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
     const struct wire_message *m = request->message;
     bool pauses = m->request.kind == WIRE_CALL_PAUSE || m->request.kind == WIRE_CALL_RESUME;
     uint64_t needs = pauses ? WIRE_FEATURE_BACKUP : request->traits.needs;
-    if (wire_gap_of(m->request.lowest) != 0 &&
-        !smr_quest_uses(&self->quest, now, WIRE_FEATURE_HOT_KEYS, out))
+    if (m->request.gap != 0 && !smr_quest_uses(&self->quest, now, WIRE_FEATURE_HOT_KEYS, out))
         return WIRE_STATUS_MALFORMED; /* the client sends it again after its predecessor */
     bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
     enum wire_status status;
@@ -168,8 +167,8 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
         .tag = tag,
         .session = m->request.kind == WIRE_CALL_OPEN ? opener : m->request.session,
         .number = m->request.number,
-        .lowest = wire_lowest_of(m->request.lowest),
-        .gap = wire_gap_of(m->request.lowest),
+        .lowest = m->request.lowest,
+        .gap = m->request.gap,
         .body = buf_span(m->payload),
     };
     submit(self, now, &command, &request->traits, out)->submit.hedge = m->client.hedge;
@@ -290,7 +289,7 @@ static void tell_topology(struct api *self, wire_time now, const struct wire_mes
                           struct smr_out *out)
 {
     struct api_answer answer = {
-        .status = WIRE_STATUS_OK, .session = serves(self, now), .payload = self->topology};
+        .status = WIRE_STATUS_OK, .serves = serves(self, now), .payload = self->topology};
     if (!api_means_us(self, m))
         answer = (struct api_answer){.status = WIRE_STATUS_WRONG_GROUP};
     else if (self->topology == NULL || m->payload->size > 0)

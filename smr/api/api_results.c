@@ -53,13 +53,15 @@ static bool is_held_back(struct api *self, wire_time now, const struct api_resul
            !self->overseer.ops->answered(self->overseer.self, now, buf_span(result->payload));
 }
 
-/* For an answered read, the reply's session field says whether any replica may serve the next. */
 static struct api_answer answer_of(const struct api *self, const struct api_result *result,
                                    bool is_read)
 {
     bool is_answered = is_read && result->status == WIRE_STATUS_OK;
     return (struct api_answer){.status = result->status,
-                               .session = is_answered ? self->reads_spread : result->session,
+                               .spreads = is_answered && self->reads_spread,
+                               .is_for_leader = result->is_for_leader,
+                               .session = result->session,
+                               .slot = result->slot,
                                .payload = result->payload};
 }
 
@@ -71,13 +73,11 @@ static void finish_call(struct api *self, wire_time now, const struct api_result
     const struct call *call = api_find_call(self, result->tag);
     bool is_read = call != NULL && call->read;
     struct api_answer answer = answer_of(self, result, is_read);
-    if (call != NULL && call->kind == WIRE_CALL_WRITE) {
-        answer.session = 0; /* in a write's result, that field is meant for the conductor */
+    if (call != NULL && call->kind == WIRE_CALL_WRITE)
         api_note_answer(self, call->session, buf_span(result->payload).size);
-    }
     if (is_late(self, now, result) || (is_read && is_held_back(self, now, result)))
         answer = (struct api_answer){.status = WIRE_STATUS_NOT_LEADER};
-    api_answer_call(self, result->tag, answer.status, answer.session, answer.payload, out);
+    api_answer_call(self, result->tag, &answer, out);
 }
 
 static void finish_watch(struct api *self, wire_time now, const struct api_result *result,
@@ -162,6 +162,9 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
     const struct api_result result = {.tag = m->result.tag,
                                       .status = (enum wire_status)m->result.status,
                                       .session = m->result.session,
+                                      .slot = m->result.slot,
+                                      .is_repeated = m->result.is_repeated,
+                                      .is_for_leader = m->result.is_for_leader,
                                       .until = (wire_time)m->result.until,
                                       .payload = m->payload};
     if (owner_of(result.tag) == API_OWNER_CALL) {

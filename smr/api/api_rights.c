@@ -64,7 +64,7 @@ void api_count_pause(struct api *self, wire_time now, const struct wire_message 
 {
     const struct call *call = api_find_call(self, m->result.tag);
     struct pauses *pauses = &self->pauses;
-    wire_slot slot = m->result.session;
+    wire_slot slot = m->result.slot;
     if (call == NULL || m->result.status != WIRE_STATUS_OK || slot == 0)
         return;
     if (call->kind == WIRE_CALL_PAUSE && slot != pauses->slot) {

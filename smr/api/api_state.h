@@ -45,7 +45,9 @@ enum api_owner {
 struct api_result {
     uint64_t tag;            /* of the command or read */
     enum wire_status status; /* the outcome */
-    uint64_t session;        /* as in RESULT; 0 in a refusal */
+    uint64_t session;        /* as in RESULT; 0 in a refusal, as are the next three */
+    wire_slot slot;
+    bool is_repeated, is_for_leader;
     wire_time until;     /* of a follower's read: the answer is valid before this time; 0: always */
     struct buf *payload; /* the machine's answer, or NULL */
 };
@@ -71,6 +73,7 @@ struct call {
     uint64_t client_tag;              /* under which name */
     uint64_t copy_tag;                /* of a read's newest copy; client_tag: there is none */
     uint64_t session, number, lowest; /* as in its REQUEST */
+    uint8_t gap;                      /* likewise */
     struct buf *body;                 /* NULL: it is queued without one */
     bool conducted;                   /* the conductor has it */
     bool ordered;                     /* the conductor's command for it is under way */
@@ -203,9 +206,11 @@ static inline bool api_has_body(const struct wire_message *m)
 
 /* What a client is told. */
 struct api_answer {
-    enum wire_status status; /* as in REPLY */
-    uint64_t session;        /* likewise */
-    struct buf *payload;     /* the machine's answer, or NULL */
+    enum wire_status status; /* as in REPLY, as are the next six */
+    bool spreads, serves, is_for_leader, was_dropped;
+    uint64_t session;
+    wire_slot slot;
+    struct buf *payload; /* the machine's answer, or NULL */
 };
 
 struct api {
@@ -289,8 +294,8 @@ uint64_t api_open_call(struct api *self, wire_time now, const struct api_request
 /* Returns the open call with that tag, or NULL if it was answered already. */
 struct call *api_find_call(struct api *self, uint64_t tag);
 /* Answers and closes the call with that tag, if it is still open. */
-void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, uint64_t session,
-                     struct buf *payload, struct smr_out *out);
+void api_answer_call(struct api *self, uint64_t tag, const struct api_answer *answer,
+                     struct smr_out *out);
 /* Counts a call for its client. */
 void api_note_activity(struct api *self, const struct smr_ended_call *call, struct smr_out *out);
 /* Logs the call's doer if it is an order. answer: empty before the call. */

@@ -14,8 +14,7 @@
 /* Returns true if the request asks for a newer leader than this replica knows. */
 static bool is_open_question(const struct api *self, const struct wire_message *m)
 {
-    struct wire_ballot known = {.round = m->request.number,
-                                .replica = (wire_replica)m->request.lowest};
+    struct wire_ballot known = {m->request.known_round, m->request.known_replica};
     return m->request.kind == WIRE_CALL_LEADER && !self->leaving &&
            !ballot_less(known, self->leader);
 }

@@ -4,13 +4,11 @@
 #include "wire/log/feature.h"
 
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
-                                         enum wire_status status, uint64_t session,
-                                         struct buf *body)
+                                         enum wire_status status, struct buf *body)
 {
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_RESULT, WIRE_ROLE_API);
     m->result.tag = tag;
     m->result.status = (uint8_t)status;
-    m->result.session = session;
     m->result.at = (uint64_t)self->now;
     if (body != NULL && applier_has_room(self))
         self->given_at = self->now;
@@ -41,9 +39,9 @@ static enum wire_status run_machine(struct applier *self, const struct smr_momen
     return status;
 }
 
-/* *repeated: 1 if the table had the answer. */
+/* *repeated: set if the table had the answer. */
 static enum wire_status apply_write(struct applier *self, const struct smr_moment *moment,
-                                    const struct wire_command *command, uint64_t *repeated,
+                                    const struct wire_command *command, bool *repeated,
                                     struct buf **answer)
 {
     assert(command->kind == WIRE_CALL_WRITE && *answer == NULL);
@@ -52,7 +50,7 @@ static enum wire_status apply_write(struct applier *self, const struct smr_momen
                                self->log_time_ms, &kept)) {
     case SMR_CALL_REPEAT:
         self->counters.repeats_answered++;
-        *repeated = 1;
+        *repeated = true;
         *answer = buf_ref(kept.body);
         return kept.status;
     case SMR_CALL_STALE:
@@ -80,20 +78,20 @@ static enum wire_status apply_write(struct applier *self, const struct smr_momen
     return kept.status;
 }
 
-/* *session: as in RESULT. *answer: one reference or NULL. */
+/* Fills in the answer, but for its tag and its status. */
 static enum wire_status apply_command(struct applier *self, const struct smr_moment *moment,
-                                      const struct wire_command *command, uint64_t *session,
-                                      struct buf **answer)
+                                      const struct wire_command *command,
+                                      struct smr_kept_answer *answer)
 {
     if (wire_command_is_empty(command))
-        *session = moment->slot;
+        answer->slot = moment->slot;
     switch (command->kind) {
     case WIRE_CALL_WRITE:
-        return apply_write(self, moment, command, session, answer);
+        return apply_write(self, moment, command, &answer->is_repeated, &answer->body);
     case WIRE_CALL_OPEN:
-        *session = smr_session_id(command->session,
-                                  moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index);
-        smr_sessions_open(self->sessions, *session, self->log_time_ms, &self->counters);
+        answer->session = smr_session_id(command->session,
+                                         moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index);
+        smr_sessions_open(self->sessions, answer->session, self->log_time_ms, &self->counters);
         self->counters.sessions_opened++;
         return WIRE_STATUS_OK;
     case WIRE_CALL_CLOSE:
@@ -103,7 +101,7 @@ static enum wire_status apply_command(struct applier *self, const struct smr_mom
         return WIRE_STATUS_OK;
     case WIRE_CALL_READ:
     case WIRE_CALL_PLAIN:
-        return run_machine(self, moment, command->body, answer);
+        return run_machine(self, moment, command->body, &answer->body);
     case WIRE_CALL_USE:
         self->counters.features_used += (command->number & ~self->features) != 0;
         self->features |= command->number;
@@ -112,7 +110,7 @@ static enum wire_status apply_command(struct applier *self, const struct smr_mom
     case WIRE_CALL_RESUME:
         if ((self->features & WIRE_FEATURE_BACKUP) == 0)
             return WIRE_STATUS_MALFORMED;
-        *session = applier_pause(self, moment, command);
+        answer->slot = applier_pause(self, moment, command);
         return WIRE_STATUS_OK;
     case WIRE_CALL_PREFER:
         return applier_prefer(self, command);
@@ -224,7 +222,7 @@ bool applier_apply_batch(struct applier *self, struct smr_out *out)
             prefetch(self, open->rest, command);
         open->has_empty_command |= wire_command_is_empty(&command);
         open->moment.features = self->features;
-        answer.status = apply_command(self, &open->moment, &command, &answer.session, &answer.body);
+        answer.status = apply_command(self, &open->moment, &command, &answer);
         bool is_large = open->is_ours && applier_is_large(self, answer.body);
         if (open->is_ours || self->serves)
             applier_count_scans(self);

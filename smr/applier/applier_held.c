@@ -102,7 +102,7 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
     const struct smr_machine_ops *ops = self->machine.ops;
     struct span body = command_of(message->payload).body;
     if (self->installing != 0) {
-        applier_send_result(self, out, message->submit.tag, WIRE_STATUS_FULL, 0, NULL);
+        applier_send_result(self, out, message->submit.tag, WIRE_STATUS_FULL, NULL);
         return;
     }
     struct smr_traits traits = ops->describe(body);

@@ -34,6 +34,16 @@ void applier_expire_pause(struct applier *self)
     self->counters.pauses_expired += was_paused && self->pause.id == 0;
 }
 
+static void send_answer(struct applier *self, const struct smr_kept_answer *answer,
+                        struct smr_out *out)
+{
+    struct wire_message *m =
+        applier_send_result(self, out, answer->tag, answer->status, answer->body);
+    m->result.session = answer->session;
+    m->result.slot = answer->slot;
+    m->result.is_repeated = answer->is_repeated;
+}
+
 void applier_answer(struct applier *self, const struct wire_command *command,
                     const struct smr_kept_answer *answer, struct smr_out *out)
 {
@@ -43,7 +53,7 @@ void applier_answer(struct applier *self, const struct wire_command *command,
         return;
     }
     if (self->pause.id == 0 || is_free) {
-        applier_send_result(self, out, answer->tag, answer->status, answer->session, answer->body);
+        send_answer(self, answer, out);
         return;
     }
     self->counters.answers_kept++;
@@ -58,10 +68,8 @@ void applier_answer_kept(struct applier *self, struct smr_out *out)
 {
     if (self->pause.id != 0 || self->kept.count == 0)
         return;
-    for (size_t i = 0; i < self->kept.count; i++) {
-        const struct smr_kept_answer *answer = &self->kept.answers[i];
-        applier_send_result(self, out, answer->tag, answer->status, answer->session, answer->body);
-    }
+    for (size_t i = 0; i < self->kept.count; i++)
+        send_answer(self, &self->kept.answers[i], out);
     smr_kept_answers_free(&self->kept);
 }
 

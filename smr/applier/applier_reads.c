@@ -60,7 +60,7 @@ static bool put_off(struct applier *self, struct waiting_read *read, struct smr_
     read->after = self->applied + 1;
     read->tries++;
     if (read->follows)
-        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, NULL)->result.is_for_leader = true;
     return read->follows ||
            (read->tries % TRIES_BEFORE_LOG == 0 && applier_order_read(self, read, out));
 }
@@ -73,7 +73,7 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
     assert(may_read(self));
     if (is_overtaken(self, read)) {
         self->counters.reads_overtaken++;
-        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 0, NULL);
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, NULL);
         return true;
     }
     /* Its time is no earlier than the slots that it has to see. Once it was put off, its time stands. */
@@ -86,7 +86,7 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
     if (status == SMR_NOT_NOW)
         return put_off(self, read, out);
     struct buf *answer = wire_writer_take(&self->answer);
-    applier_send_result(self, out, read->tag, status, 0, answer)->result.until = read->until;
+    applier_send_result(self, out, read->tag, status, answer)->result.until = read->until;
     buf_unref(&answer);
     return true;
 }

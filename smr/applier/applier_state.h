@@ -203,8 +203,7 @@ bool applier_apply_batch(struct applier *self, struct smr_out *out);
 void applier_tell_features(struct applier *self, struct smr_out *out);
 /* Sends the API the RESULT of a call, and returns that message. */
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
-                                         enum wire_status status, uint64_t session,
-                                         struct buf *body);
+                                         enum wire_status status, struct buf *body);
 
 /* --- applier_digest.c: hashes that replicas compare ------------------------------------------- */
 

@@ -49,7 +49,9 @@ void smr_pause_expire(struct smr_pause *self, uint64_t log_time_ms);
 struct smr_kept_answer {
     uint64_t tag;            /* as in RESULT */
     enum wire_status status; /* likewise */
+    bool is_repeated;        /* likewise */
     uint64_t session;        /* likewise */
+    wire_slot slot;          /* likewise */
     struct buf *body;        /* likewise; one reference, or NULL */
 };
 

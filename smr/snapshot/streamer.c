@@ -84,11 +84,9 @@ static struct buf *image_for_backups(const struct streamer *self)
     return encoded;
 }
 
-/* A backup names the slot of its pause in `from` and in `snapshot`. A guest, which comes through the API as well, begins
- * by asking for any snapshot, and its `from` is lower (server/joiner/guest.c). */
 static bool is_of_backup(const struct wire_message *ask)
 {
-    return ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.from == ask->snapshot_ask.snapshot;
+    return ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.reader == WIRE_READER_BACKUP;
 }
 
 /* Returns true if the backup that asks has begun to read this view. */
@@ -97,11 +95,12 @@ static bool is_own_backup(const struct streamer *self, const struct wire_message
     return self->backup_image != NULL && is_of_backup(ask) && ask->snapshot_ask.snapshot == self->snapshot;
 }
 
-/* The guests of commit 3015e02 and before do not lower their `from`. If it is the view's slot, only their first question
- * tells them from a backup. Then all readers get the whole image. */
+/* A guest of commit 3015e02 or before that needs the view's slot goes on as a backup does. Only its first question tells it
+ * from one. Then all readers get the whole image. */
 static void choose_image(struct streamer *self, const struct wire_message *ask)
 {
-    if (ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.snapshot == 0 && ask->snapshot_ask.from == self->snapshot) {
+    const bool is_unnamed = ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.reader == WIRE_READER_UNNAMED;
+    if (is_unnamed && ask->snapshot_ask.snapshot == 0 && ask->snapshot_ask.from == self->snapshot) {
         self->hides_guest = true;
         self->backup_reads = false;
         buf_unref(&self->backup_image);

@@ -171,15 +171,15 @@ bool sim_backup_answer(struct sim *sim, const struct sim_node *from, const struc
     if (self->until <= sim->now || m->reply.status != WIRE_STATUS_OK ||
         self->answered[from->group_index] || m->reply.tag != (self->id << 1 | self->resumes))
         return true;
-    if (m->reply.session == 0) { /* another pause is in force, or this one is not any more */
+    if (m->reply.slot == 0) { /* another pause is in force, or this one is not any more */
         if (self->resumes)
             end(sim, false);
         return true;
     }
     self->answered[from->group_index] = true;
-    self->points[self->point_count][from->group_index] = m->reply.session;
+    self->points[self->point_count][from->group_index] = m->reply.slot;
     if (follows(sim) && !self->resumes)
-        ask_for_logs(sim, from->group_index, m->reply.session);
+        ask_for_logs(sim, from->group_index, m->reply.slot);
     if (!all_answered(sim))
         return true;
     if (self->resumes) {

@@ -31,6 +31,7 @@ void sim_burst_note_reply(struct sim *sim, const struct sim_client *client,
                           const struct wire_message *reply)
 {
     if (reply->type != WIRE_MESSAGE_REPLY || reply->reply.status != WIRE_STATUS_OK ||
+        reply->reply.is_forwarded ||
         reply->reply.tag % REQUEST_PLACE_COUNT >= REQUEST_INQUIRY_PLACE || reply->reply.tag == 0)
         return;
     sim->burst.done++;

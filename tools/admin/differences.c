@@ -40,6 +40,7 @@ static void ask(struct side *self)
                                         .cluster = self->replica->sender.cluster,
                                         .group = self->replica->group},
                              .snapshot_ask = {.peer = self->replica->id, .from = self->from}};
+    m.snapshot_ask.reader = WIRE_READER_COMPARISON;
     smr_receiver_ask(&self->at, NULL, &m);
     client_link_send(self->link, &m);
     wire_message_clear(&m);

@@ -64,6 +64,19 @@ static inline void wire_code_birth(struct wire_codec codec, struct wire_birth *b
     wire_code_u64(codec, &birth->nonce);
 }
 
+/* Requests and entries carry a write's gap in the top byte of `lowest`, whose top bit is then set.
+ * Programs without the feature HOT_KEYS refuse such a value, whereas they would ignore another field. */
+static inline void wire_code_lowest(struct wire_codec codec, uint64_t *lowest, uint8_t *gap)
+{
+    enum { SHIFT = 56, MARK = 128 };
+    uint64_t both = codec.reads ? 0 : *lowest | (uint64_t)(*gap == 0 ? 0 : MARK | *gap) << SHIFT;
+    wire_code_u64(codec, &both);
+    if (!codec.reads)
+        return;
+    *gap = (both >> SHIFT ^ MARK) < WIRE_SESSION_WINDOW ? (uint8_t)(both >> SHIFT ^ MARK) : 0;
+    *lowest = *gap == 0 ? both : both & (((uint64_t)1 << SHIFT) - 1);
+}
+
 /* A number that is always the same. */
 static inline void wire_code_tag(struct wire_codec codec, uint64_t tag)
 {

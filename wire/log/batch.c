@@ -1,6 +1,7 @@
 #include "wire/log/batch.h"
 
 #include "wire/log/feature.h"
+#include "wire/base/codec.h"
 #include "wire/base/hash.h"
 
 enum {
@@ -18,7 +19,7 @@ void wire_command_encode(const struct wire_command *command, struct wire_writer 
     wire_write_uint(out, command->tag);
     wire_write_uint(out, command->session);
     wire_write_uint(out, command->number);
-    wire_write_uint(out, wire_lowest_with_gap(command->lowest, command->gap));
+    wire_code_lowest(wire_writing(out), &(uint64_t){command->lowest}, &(uint8_t){command->gap});
     wire_write_bin(out, command->body);
 }
 
@@ -62,9 +63,7 @@ static void read_command(struct wire_reader *in, struct wire_command *command)
     command->tag = wire_read_uint(in, UINT64_MAX);
     command->session = wire_read_uint(in, UINT64_MAX);
     command->number = wire_read_uint(in, WIRE_CALL_NUMBER_MAX);
-    uint64_t lowest = wire_read_uint(in, UINT64_MAX);
-    command->lowest = wire_lowest_of(lowest);
-    command->gap = wire_gap_of(lowest);
+    wire_code_lowest(wire_reading(in), &command->lowest, &command->gap);
     in->bad |= command->lowest > WIRE_CALL_NUMBER_MAX;
     command->body = wire_read_bin(in, WIRE_LARGE_COMMAND_BYTES_MAX);
     if (command->kind == WIRE_CALL_USE && (command->number & ~(uint64_t)WIRE_FEATURES_KNOWN) != 0)

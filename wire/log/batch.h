@@ -33,26 +33,6 @@ struct wire_command {
     uint8_t gap;              /* of WRITE: it applies only if call `number - gap`, its predecessor, has; 0: it has none */
 };
 
-/* Requests and entries carry the gap in the top byte of `lowest`, whose top bit is then set. Programs without the feature
- * HOT_KEYS refuse such a value, whereas they would ignore another field. */
-enum { WIRE_GAP_SHIFT = 56, WIRE_GAP_MARK = 128 };
-
-static inline uint64_t wire_lowest_with_gap(uint64_t lowest, uint8_t gap)
-{
-    return gap == 0 ? lowest : lowest | (uint64_t)(WIRE_GAP_MARK | gap) << WIRE_GAP_SHIFT;
-}
-
-static inline uint8_t wire_gap_of(uint64_t field)
-{
-    uint64_t gap = field >> WIRE_GAP_SHIFT ^ WIRE_GAP_MARK;
-    return gap < WIRE_SESSION_WINDOW ? (uint8_t)gap : 0;
-}
-
-static inline uint64_t wire_lowest_of(uint64_t field)
-{
-    return field ^ wire_lowest_with_gap(0, wire_gap_of(field));
-}
-
 /* Returns true for the command that changes nothing, in every version. */
 static inline bool wire_command_is_empty(const struct wire_command *command)
 {

@@ -15,20 +15,18 @@ enum wire_call_kind {
     WIRE_CALL_CLOSE, /* close the session; with session 0 it is the empty command, which changes nothing */
     WIRE_CALL_PLAIN, /* a command that may be applied twice without harm; no session */
     WIRE_CALL_USE, /* in batches only: from here on the group uses the features that `number` names */
-    /* Of backups (smr/applier/pause.h), with the feature BACKUP and without a body. `session` is the id of the pause. In the
-     * answer `session` is the slot where it began; 0: there is no such pause. */
+    /* Of backups (smr/applier/pause.h), with the feature BACKUP and without a body. `session` is the id of the pause. */
     WIRE_CALL_PAUSE, /* begin it; `number`: the replica that is to keep the state of that slot, or see below */
     WIRE_CALL_RESUME, /* end it; `number`: the slot where it began */
     /* In batches only, with the feature PREFER: the replica `number` - 1 is to lead whenever it can; 0: any may. */
     WIRE_CALL_PREFER,
     WIRE_CALL_KINDS,
     /* Never ordered: who leads? The head of every REPLY says it, so programs that do not know this kind answer it,
-     * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than `number` (its round)
-     * and `lowest` (its replica), but within a second. No body. */
+     * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than the client's, but
+     * within a second. No body. */
     WIRE_CALL_LEADER = 128,
     /* Never ordered: any server answers at once with a summary of its topology (wire/cluster/topology.h). One that has
-     * none, or does not know this kind, says MALFORMED. `session` of the answer is 1 if its sender leads a group
-     * that serves. No body. */
+     * none, or does not know this kind, says MALFORMED. No body. */
     WIRE_CALL_TOPOLOGY,
     /* Never ordered: see wire/log/inquiry.h. Programs up to commit 996026f say MALFORMED. */
     WIRE_CALL_INQUIRY,
@@ -49,12 +47,9 @@ enum {
         32, /* beside HEDGED: a follower proposes the call although it reaches the leader */
 };
 
-/* Marks of a detour (client/core/path.h). Programs up to commit 744dade refuse such a kind as MALFORMED. */
-enum {
-    WIRE_CALL_FORWARDED =
-        16, /* on a kind: a follower passes the call on to its leader; any other replica refuses it */
-    WIRE_REPLY_FORWARDED = 128, /* on the status of a REPLY: it is that leader's answer */
-};
+/* The mark of a detour (client/core/path.h): a follower passes the call on to its leader; any other replica refuses it.
+ * Programs up to commit 744dade refuse such a kind as MALFORMED. */
+enum { WIRE_CALL_FORWARDED = 16 };
 
 /* What became of a call (REPLY, RESULT and REFUSED). */
 #define WIRE_STATUSES(X)                                                                           \

@@ -14,6 +14,7 @@
 #define code_slot(codec, field) WIRE_CODE_UINT(codec, *(field), UINT64_MAX / 2)
 #define code_replica code_u8
 #define code_flag wire_code_bool
+#define code_extra(codec, field) (void)(field) /* it comes last: see encode */
 
 /* How many msgpack values a field takes. */
 #define count_u8 1
@@ -25,6 +26,9 @@
 #define count_births (2 * WIRE_REPLICA_COUNT_MAX)
 #define count_generations WIRE_REPLICA_COUNT_MAX
 #define count_client 6
+#define count_request 5
+#define count_reply 6
+#define count_extra 0
 #define count_electorate WIRE_ELECTORATE_VALUES
 
 enum {
@@ -88,6 +92,43 @@ static void code_client(struct wire_codec codec, struct wire_client *client)
     code_u64(codec, &client->salt);
 }
 
+/* A question for the leader has its ballot in the places of `number` and `lowest`. */
+static void code_request(struct wire_codec codec, struct wire_request_body *request)
+{
+    code_u64(codec, &request->tag);
+    code_u8(codec, &request->kind);
+    code_u64(codec, &request->session);
+    const bool asks = (request->kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT | WIRE_CALL_FORWARDED)) == WIRE_CALL_LEADER;
+    code_u64(codec, asks ? &request->known_round : &request->number);
+    if (asks)
+        WIRE_CODE_UINT(codec, request->known_replica, UINT64_MAX);
+    else
+        wire_code_lowest(codec, &request->lowest, &request->gap);
+}
+
+/* One number holds the field that the call's kind and the status have. A reply does not name that kind, so the reader
+ * sets each field that the status allows. */
+static void code_reply(struct wire_codec codec, struct wire_reply_body *reply)
+{
+    enum { FORWARDED = 128 };
+    const bool flag = reply->spreads || reply->serves || reply->is_for_leader || reply->was_dropped;
+    uint64_t number = reply->session != 0 ? reply->session : reply->slot != 0 ? reply->slot : flag;
+    uint8_t status = reply->status | (reply->is_forwarded ? FORWARDED : 0);
+    code_u64(codec, &reply->tag);
+    code_u8(codec, &status);
+    code_replica(codec, &reply->leader);
+    code_ballot(codec, &reply->ballot);
+    code_u64(codec, &number);
+    if (!codec.reads)
+        return;
+    reply->status = status & ~FORWARDED;
+    reply->is_forwarded = reply->status != status;
+    reply->session = reply->slot = number;
+    reply->spreads = reply->serves = number != 0 && reply->status == WIRE_STATUS_OK;
+    reply->is_for_leader = number != 0 && reply->status == WIRE_STATUS_NOT_LEADER;
+    reply->was_dropped = number != 0 && reply->status == WIRE_STATUS_BUSY;
+}
+
 struct text {
     char *at;    /* next byte to write */
     size_t left; /* room, with the NUL */
@@ -115,6 +156,9 @@ static void add(struct text *text, const char *format, ...)
 #define print_births(text, value) print_all_births(text, &(value))
 #define print_generations(text, value) print_all_generations(text, &(value))
 #define print_client(text, value) add(text, "right/%u", (value).right)
+#define print_request(text, value) add(text, "%" PRIu64 "/%u", (value).tag, (value).kind)
+#define print_reply(text, value) add(text, "%" PRIu64 "/%u", (value).tag, (value).status)
+#define print_extra print_u8
 #define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
 
 static void print_all_births(struct text *text, const struct wire_births *births)
@@ -218,6 +262,17 @@ WIRE_MESSAGES(M)
         break;                                                                                     \
     }
 
+static void code_fields(struct wire_codec codec, struct wire_message *message)
+{
+    switch (message->type) {
+#define F(kind, field) code_##kind(codec, &body->field);
+        WIRE_MESSAGES(CASE)
+#undef F
+    default:
+        break;
+    }
+}
+
 /* The sender and the fields of the type. */
 static void code_message(struct wire_codec codec, struct wire_message *message)
 {
@@ -228,13 +283,12 @@ static void code_message(struct wire_codec codec, struct wire_message *message)
     code_replica(codec, &sender->replica);
     wire_code_birth(codec, &sender->birth);
     wire_code_u64(codec, &sender->start);
-    switch (message->type) {
-#define F(kind, field) code_##kind(codec, &body->field);
-        WIRE_MESSAGES(CASE)
-#undef F
-    default:
-        break;
-    }
+    if (message->type == WIRE_MESSAGE_REQUEST)
+        code_request(codec, &message->request);
+    else if (message->type == WIRE_MESSAGE_REPLY)
+        code_reply(codec, &message->reply);
+    else
+        code_fields(codec, message);
 }
 
 static uint32_t value_count(enum wire_type type)
@@ -244,36 +298,60 @@ static uint32_t value_count(enum wire_type type)
                                       WIRE_MESSAGES(M)
 #undef M
     };
-    return counts[type];
+    return type == WIRE_MESSAGE_REQUEST ? count_request : type == WIRE_MESSAGE_REPLY ? count_reply : counts[type];
+}
+
+static void encode(const struct wire_message *message, uint64_t extra, struct wire_writer *out)
+{
+    const struct wire_sender *sender = &message->sender;
+    const uint64_t added[] = {sender->stamp, sender->incarnation, sender->founded, extra};
+    const uint32_t count = extra != 0 ? 4 : sender->founded != 0 ? 3 : sender->incarnation != 0 ? 2 : sender->stamp != 0;
+    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + count);
+    wire_write_uint(out, message->type);
+    wire_write_uint(out, WIRE_FORMAT);
+    code_message(wire_writing(out), (struct wire_message *)message);
+    for (uint32_t i = 0; i < count; i++)
+        wire_write_uint(out, added[i]);
+}
+
+/* Servers up to commit 8f2b7e6 take a client for a backup if its `from` is its `snapshot`. So the other readers send them a
+ * lower `from`, which asks for the same snapshot. */
+static void encode_snapshot_ask(struct wire_message message, struct wire_writer *out)
+{
+    struct wire_snapshot_ask_body *ask = &message.snapshot_ask;
+    ask->from -= ask->reader > WIRE_READER_BACKUP && ask->from == ask->snapshot && ask->from > 1;
+    encode(&message, ask->reader, out);
+}
+
+static void decode_snapshot_reader(struct wire_message *message, uint64_t extra)
+{
+    struct wire_snapshot_ask_body *ask = &message->snapshot_ask;
+    const bool is_old_backup = extra == 0 && message->sender.role == WIRE_ROLE_CLIENT && ask->from == ask->snapshot;
+    ask->reader = is_old_backup ? WIRE_READER_BACKUP : (uint8_t)extra;
 }
 
 void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
 {
     assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
-    const struct wire_sender *sender = &message->sender;
-    uint32_t added = sender->founded != 0 ? 3 : sender->incarnation != 0 ? 2 : sender->stamp != 0;
-    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + added);
-    wire_write_uint(out, message->type);
-    wire_write_uint(out, WIRE_FORMAT);
-    code_message(wire_writing(out), (struct wire_message *)message);
-    if (added >= 1)
-        wire_write_uint(out, message->sender.stamp);
-    if (added >= 2)
-        wire_write_uint(out, message->sender.incarnation);
-    if (added >= 3)
-        wire_write_uint(out, message->sender.founded);
+    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK)
+        encode_snapshot_ask(*message, out);
+    else
+        encode(message, 0, out);
 }
 
-/* The first three of the `count` values behind the fields, if they are numbers. The others are a later version's. */
-static void decode_added(struct wire_reader *in, uint32_t count, struct wire_sender *sender)
+/* The first four of the `count` values behind the fields, if they are numbers. The others are a later version's. */
+static void decode_added(struct wire_reader *in, uint32_t count, struct wire_message *message)
 {
-    struct wire_reader added = *in;
-    uint32_t stamp = count < 1 ? 0 : (uint32_t)wire_read_uint(&added, UINT32_MAX);
-    sender->stamp = added.bad ? 0 : stamp;
-    wire_incarnation incarnation = count < 2 ? 0 : (wire_incarnation)wire_read_uint(&added, UINT16_MAX);
-    sender->incarnation = added.bad ? 0 : incarnation;
-    uint64_t founded = count < 3 ? 0 : wire_read_uint(&added, UINT64_MAX);
-    sender->founded = added.bad ? 0 : founded;
+    static const uint64_t limits[] = {UINT32_MAX, UINT16_MAX, UINT64_MAX, UINT8_MAX};
+    uint64_t added[4] = {0};
+    struct wire_reader numbers = *in;
+    for (uint32_t i = 0; i < count && i < 4 && !numbers.bad; i++)
+        added[i] = wire_read_uint(&numbers, limits[i]);
+    message->sender.stamp = (uint32_t)added[0];
+    message->sender.incarnation = (wire_incarnation)added[1];
+    message->sender.founded = added[2];
+    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK)
+        decode_snapshot_reader(message, added[3]);
     wire_read_skip(in, count);
 }
 
@@ -288,7 +366,7 @@ enum wire_error wire_message_decode(struct span head, struct wire_message *messa
         values < HEAD_FIELDS + value_count(read.type))
         return WIRE_MALFORMED;
     code_message(wire_reading(&in), &read);
-    decode_added(&in, values - HEAD_FIELDS - value_count(read.type), &read.sender);
+    decode_added(&in, values - HEAD_FIELDS - value_count(read.type), &read);
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
     *message = read;

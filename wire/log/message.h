@@ -3,7 +3,7 @@
  * A message is one frame of msgpack, the head, and for some types a second frame of bytes, the
  * payload. The payload is a `struct buf`: it travels by reference, encoded once.
  *
- *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ..., stamp, incarnation, founded]
+ *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ..., stamp, incarnation, founded, extra]
  *     payload a batch (wire/log/batch.h), a list of log entries (wire/log/entry.h), a command or its result
  *
  * The sender part of the head names the sender (group, role, replica), its disk (birth) and the start of
@@ -11,8 +11,9 @@
  * messages are harmless.
  *
  * Programs of commit d6bf024 refuse a head with more fields than they know. Those since then pass over them, so that a
- * later version may add fields at the end, once no older program is in a group. The last three above are such
- * fields: those at the end that are 0 are left out.
+ * later version may add fields at the end, once no older program is in a group. The last four above are such
+ * fields: those at the end that are 0 are left out. `extra` holds a field that a type has got since its release. So give
+ * a new meaning a field of its own there, and no code within an old field.
  *
  * To add a message, add a line to WIRE_MESSAGES and its fields: struct, encoder, decoder, printer
  * and the fuzzer's generator follow from it. */
@@ -134,6 +135,9 @@ struct wire_client {
 #define WIRE_TYPE_generations struct wire_generations
 #define WIRE_TYPE_electorate struct wire_electorate
 #define WIRE_TYPE_client struct wire_client
+#define WIRE_TYPE_request struct wire_request_body
+#define WIRE_TYPE_reply struct wire_reply_body
+#define WIRE_TYPE_extra uint8_t
 
 /* `births` of an acceptor's answers: the disks its peers are known to speak from. A vote of an older
  * disk than any vote beside it names must not count. */
@@ -242,12 +246,13 @@ struct wire_client {
  * forwarder or API. until: the answer may leave this replica before that time of its clock; 0: at any time. follows:
  * this replica can have nothing ordered. Payload: the query. */
 #define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
-/* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
- * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers
+/* The outcome of a call. status: enum wire_status. session: of an OPEN. slot: of an empty command, and as in REPLY.
+ * is_repeated: the number of this WRITE had been answered before. is_for_leader: as in REPLY. at: when the applier took it. given: bytes of all answers
  * so far, this one's included. until: as in READ_AT.
  * scanned: its part of smr_summary.scanned_bytes. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
-    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(u64, scanned)
+    F(u64, tag) F(u8, status) F(u64, session) F(slot, slot) F(flag, is_repeated)                   \
+    F(flag, is_for_leader) F(u64, at) F(u64, given) F(u64, until) F(u64, scanned)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
 /* From the API: let this watch wait until it has something to tell (smr/api/api_watch.c). It takes the place of an earlier
@@ -296,15 +301,25 @@ struct wire_client {
 /* Conductor to API. Payload: the answer to calls of the kind TOPOLOGY. */
 #define WIRE_TOPOLOGY_FIELDS(F)
 /* --- clients <-> API ----------------------------------------------------------------------------- */
+/* Several fields of these two share a number on the wire: see code_request and code_reply in message.c. */
 /* kind: enum wire_call_kind. tag: the client's own, returned. lowest: the lowest number the client
- * has no answer to. number: of a watch, which of the client's. Payload: the machine's command or query. */
-#define WIRE_REQUEST_FIELDS(F) F(u64, tag) F(u8, kind) F(u64, session) F(u64, number) F(u64, lowest)
-/* status: enum wire_status. leader, ballot: where to try next if the status asks for it. session: of
- * an OPEN; of a READ, 1: all replicas of the group answer reads; of a READ that is refused with NOT_LEADER, 1: only the
- * leader can answer this one now; of BUSY, 1: the call was dropped from a queue, so a write should be announced next
- * (wire/log/inquiry.h). Payload: the machine's answer. */
+ * has no answer to. number: of a watch, which of the client's. gap: as in struct wire_command. known_round, known_replica: of
+ * LEADER, the newest ballot that the client knows. Payload: the machine's command or query. */
+#define WIRE_REQUEST_FIELDS(F)                                                                     \
+    F(u64, tag) F(u64, session) F(u64, number) F(u64, lowest) F(u64, known_round)                  \
+    F(replica, known_replica) F(u8, kind) F(u8, gap)
+/* status: enum wire_status. leader, ballot: where to try next if the status asks for it. is_forwarded: it is the leader's
+ * answer, which a follower passes on. Payload: the machine's answer. The other fields count only for their kind of call:
+ *     session        of OPEN
+ *     slot           of PAUSE and RESUME: where the pause began; 0: there is no such pause
+ *     spreads        of a READ that is OK: all replicas of the group answer reads
+ *     serves         of TOPOLOGY: the sender leads a group that serves
+ *     is_for_leader  with NOT_LEADER: only the leader can answer this read now
+ *     was_dropped    with BUSY: a queue has dropped the call, so a write should be announced next (wire/log/inquiry.h) */
 #define WIRE_REPLY_FIELDS(F)                                                                       \
-    F(u64, tag) F(u8, status) F(replica, leader) F(ballot, ballot) F(u64, session)
+    F(u64, tag) F(ballot, ballot) F(u64, session) F(slot, slot) F(u8, status) F(replica, leader)   \
+    F(flag, is_forwarded) F(flag, spreads) F(flag, serves) F(flag, is_for_leader)                  \
+    F(flag, was_dropped)
 /* --- seeing inside -------------------------------------------------------------------------------- */
 #define WIRE_STATUS_ASK_FIELDS(F) F(u64, tag)
 /* With this bit in the tag, a leader also orders an empty command (smr/api/api_health.c). The message has no field for it,
@@ -347,9 +362,10 @@ struct wire_client {
     F(flag, keeps_state)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
- * the piece will say it. peer: who is asked. A backup gets the image that replicas get only if it sends a payload for it. */
+ * the piece will say it. peer: who is asked. reader: enum wire_snapshot_reader. A backup gets the image that replicas get
+ * only if it sends a payload for it. */
 #define WIRE_SNAPSHOT_ASK_FIELDS(F)                                                                \
-    F(replica, peer) F(slot, from) F(slot, snapshot) F(flag, image) F(u64, place)
+    F(replica, peer) F(slot, from) F(slot, snapshot) F(flag, image) F(u64, place) F(extra, reader)
 /* The piece. Payload: pairs, or bytes of the image. last: the last one of its kind. pairs: in the whole
  * snapshot. checksum: over all of it. */
 #define WIRE_SNAPSHOT_FIELDS(F)                                                                    \
@@ -515,8 +531,8 @@ struct wire_client {
 
 /* --- cut and full links: keepers carry these to `peer` (smr/keeper/relay.c) ---------------------------- */
 /* A client's REQUEST from a follower's API to the leader's, and the REPLY on its way back. */
-#define WIRE_FORWARD_FIELDS(F) F(replica, peer) F(client, caller) WIRE_REQUEST_FIELDS(F)
-#define WIRE_FORWARDED_FIELDS(F) F(replica, peer) F(client, caller) WIRE_REPLY_FIELDS(F)
+#define WIRE_FORWARD_FIELDS(F) F(replica, peer) F(client, caller) F(request, request)
+#define WIRE_FORWARDED_FIELDS(F) F(replica, peer) F(client, caller) F(reply, reply)
 /* "I lead in this ballot, and my heartbeats wait behind large batches." An acceptor that follows it sends the same back. */
 #define WIRE_ALIVE_FIELDS(F) F(replica, peer) F(ballot, ballot)
 
@@ -679,6 +695,14 @@ enum wire_verdict {
     WIRE_VERDICT_BEHIND,       /* the candidate should catch up first: see chosen */
     WIRE_VERDICT_PROMISED,     /* a ballot at least as high was promised, or any to somebody else lately */
     WIRE_VERDICT_OLD_LOG,      /* the candidate's log is not as new as the one here (Raft) */
+};
+
+/* Who reads a snapshot through the clients' port (SNAPSHOT_ASK). Programs up to commit 8f2b7e6 do not say it. */
+enum wire_snapshot_reader {
+    WIRE_READER_UNNAMED,    /* a peer; or such a program, unless it asks as its backups do */
+    WIRE_READER_BACKUP,     /* its `from` is its `snapshot`, the slot of its pause */
+    WIRE_READER_GUEST,      /* a new disk (server/joiner/guest.h) */
+    WIRE_READER_COMPARISON, /* a tool that compares two replicas */
 };
 
 /* Whether a replica's disk votes (HEARD.standing). */

@@ -103,7 +103,7 @@ static void note_answer(struct weather *self, struct path *path, const struct wi
     if (m->type != WIRE_MESSAGE_REPLY || m->reply.tag != path->resume ||
         m->reply.tag == path->told || m->reply.status != WIRE_STATUS_OK)
         return;
-    self->point = m->reply.session;
+    self->point = m->reply.slot;
     path->told = m->reply.tag;
 }
 

@@ -7,13 +7,14 @@ enum { LEADER = 0, ROUND = 5 };
 
 static struct world *world;
 
-/* status: with its mark. */
-static void answer_ping(wire_replica from, unsigned status, wire_replica leader)
+static void answer_ping(wire_replica from, enum wire_status status, bool is_forwarded,
+                        wire_replica leader)
 {
     const struct wire_message reply = {.type = WIRE_MESSAGE_REPLY,
                                        .sender = {.cluster = WORLD_CLUSTER, .replica = from},
                                        .reply = {.tag = REQUEST_PING_TAG,
                                                  .status = (uint8_t)status,
+                                                 .is_forwarded = is_forwarded,
                                                  .leader = leader,
                                                  .ballot = {ROUND + leader, leader}}};
     client_core_receive(world->core, world->now, (struct client_endpoint){0, from}, &reply,
@@ -24,7 +25,7 @@ static void answer_ping(wire_replica from, unsigned status, wire_replica leader)
 static void setup(void)
 {
     world = world_new(0, 3);
-    answer_ping(LEADER, WIRE_STATUS_OK, LEADER);
+    answer_ping(LEADER, WIRE_STATUS_OK, false, LEADER);
 }
 
 static void teardown(void)
@@ -65,7 +66,7 @@ static wire_replica wait_for_forwarded_ping(void)
 static struct sent take_detour(unsigned kind)
 {
     wire_replica relay = wait_for_forwarded_ping();
-    answer_ping(relay, WIRE_REPLY_FORWARDED, LEADER);
+    answer_ping(relay, WIRE_STATUS_OK, true, LEADER);
     return expect_send(relay, kind | WIRE_CALL_FORWARDED);
 }
 
@@ -88,7 +89,7 @@ TEST(test_core_takes_a_detour_until_the_leader_answers_directly)
     ck_assert_uint_eq(sent.message.request.number, 1);
     ck_assert(client_core_find_detour(world->core, world->now, &detour));
     ck_assert(detour.leader == LEADER && detour.relay == sent.to.replica);
-    answer_ping(LEADER, WIRE_STATUS_OK, LEADER);
+    answer_ping(LEADER, WIRE_STATUS_OK, false, LEADER);
     world_call(world, WIRE_KV_GET, "other", NULL);
     expect_send(LEADER, WIRE_CALL_READ);
     ck_assert(!client_core_find_detour(world->core, world->now, &detour));
@@ -98,14 +99,22 @@ TEST(test_core_doubts_the_write_that_went_into_the_cut)
 {
     uint64_t call = put("v");
     struct sent sent = take_detour(WIRE_CALL_WRITE);
-    world_reply(world, &sent, (enum wire_status)(WIRE_STATUS_GONE | WIRE_REPLY_FORWARDED));
+    const struct wire_message gone = {
+        .type = WIRE_MESSAGE_REPLY,
+        .sender = {.cluster = WORLD_CLUSTER, .role = WIRE_ROLE_API, .replica = sent.to.replica},
+        .reply = {.tag = sent.message.request.tag,
+                  .status = WIRE_STATUS_GONE,
+                  .leader = WIRE_NO_REPLICA,
+                  .is_forwarded = true}};
+    client_core_receive(world->core, world->now, sent.to, &gone, &world->out);
+    world_carry_out(world);
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_SESSION_GONE);
 }
 
 TEST(test_core_takes_no_detour_through_an_older_server)
 {
     put("v");
-    answer_ping(wait_for_forwarded_ping(), WIRE_STATUS_MALFORMED, LEADER);
+    answer_ping(wait_for_forwarded_ping(), WIRE_STATUS_MALFORMED, false, LEADER);
 }
 
 TEST(test_core_does_not_fail_a_call_that_its_relay_refuses)
@@ -132,7 +141,7 @@ TEST(test_core_watch_takes_a_detour)
 TEST(test_core_watch_leaves_a_stopped_leader)
 {
     watch();
-    answer_ping(wait_for_forwarded_ping(), WIRE_STATUS_NOT_LEADER, 2);
+    answer_ping(wait_for_forwarded_ping(), WIRE_STATUS_NOT_LEADER, false, 2);
     expect_send(2, WIRE_CALL_READ);
 }
 

@@ -283,7 +283,7 @@ TEST(test_idle_client_learns_from_the_leader_that_its_cluster_serves_on)
         world_pass(world, client_core_deadline(world->core) - world->now);
         struct wire_message reply = reply_from(WORLD_CLUSTER, &world->refresh, WIRE_STATUS_OK);
         reply.reply.leader = leader;
-        reply.reply.session = world->refresh.to.replica == leader;
+        reply.reply.serves = world->refresh.to.replica == leader;
         deliver(world->refresh.to, reply);
     }
     ck_assert_int_eq(client_core_home(world->core)->served, world->now);

@@ -14,7 +14,7 @@ static void expect_send(int call, uint64_t number, uint8_t gap)
     sent_free(&sends[call]);
     sends[call] = world_sent_kind(world, WIRE_CALL_WRITE, 0);
     ck_assert_uint_eq(sends[call].message.request.number, number);
-    ck_assert_uint_eq(wire_gap_of(sends[call].message.request.lowest), gap);
+    ck_assert_uint_eq(sends[call].message.request.gap, gap);
 }
 
 static void expect_all(void)

@@ -35,6 +35,8 @@ static struct wire_message random_reply(struct wire_random *random, const struct
     reply.reply.leader = (wire_replica)wire_random_below(random, 5);
     reply.reply.ballot.round = wire_random_below(random, 100);
     reply.reply.session = wire_random_below(random, 5);
+    reply.reply.spreads = reply.reply.serves = reply.reply.was_dropped = reply.reply.session != 0;
+    reply.reply.is_for_leader = reply.reply.session != 0;
     return reply;
 }
 

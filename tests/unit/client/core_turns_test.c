@@ -15,7 +15,7 @@ static void answer(struct world *world, const struct sent *sent)
     reply.reply.status = WIRE_STATUS_OK;
     reply.reply.leader = 0;
     reply.reply.ballot = (struct wire_ballot){5, 0};
-    reply.reply.session = 1;
+    reply.reply.spreads = true;
     reply.payload = wire_writer_take(&bytes);
     client_core_receive(world->core, world->now, sent->to, &reply, &world->out);
     wire_message_clear(&reply);
@@ -31,7 +31,7 @@ static void send_to_leader(struct world *world, const struct sent *sent)
     reply.reply.status = WIRE_STATUS_NOT_LEADER;
     reply.reply.leader = 0;
     reply.reply.ballot = (struct wire_ballot){5, 0};
-    reply.reply.session = 1;
+    reply.reply.is_for_leader = true;
     client_core_receive(world->core, world->now, sent->to, &reply, &world->out);
     world_carry_out(world);
 }

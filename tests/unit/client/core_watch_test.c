@@ -46,7 +46,7 @@ static void tell_changes(enum wire_watch_outcome outcome, uint64_t position, con
     struct wire_message reply = {
         .type = WIRE_MESSAGE_REPLY,
         .sender = {.cluster = WORLD_CLUSTER, .group = sent.to.group},
-        .reply = {.tag = sent.message.request.tag, .leader = WIRE_NO_REPLICA, .session = spreads}};
+        .reply = {.tag = sent.message.request.tag, .leader = WIRE_NO_REPLICA, .spreads = spreads}};
     for (uint64_t at = position - count; at < position; at++)
         wire_event_add(&(struct wire_event){.kind = WIRE_EVENT_REMOVED,
                                             .key = span_text(key),

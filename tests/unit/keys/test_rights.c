@@ -192,7 +192,7 @@ static bool order(enum wire_right right, enum wire_call_kind kind, wire_slot slo
         return false;
     uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
     stand_forget(stand);
-    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .session = slot},
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .slot = slot},
                            .payload = no_bytes()));
     return true;
 }
@@ -259,7 +259,7 @@ TEST(test_leader_ends_a_pause_at_its_limit)
                                                   .number = 50 << WIRE_PAUSE_LIMIT_SHIFT},
                                       .payload = no_bytes()});
         const uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
-        stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .session = slot},
+        stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .slot = slot},
                                .payload = no_bytes()));
         stand_forget(stand);
         stand_pass(stand, 49 * WIRE_MS);

@@ -39,7 +39,7 @@ static void assert_topology(enum wire_status status, bool serves)
     stand_feed(stand, FROM_CLIENT(text_buf(""), .kind = WIRE_CALL_TOPOLOGY));
     const struct wire_message *reply = stand_find(stand, WIRE_MESSAGE_REPLY);
     ck_assert_int_eq(reply->reply.status, status);
-    ck_assert_uint_eq(reply->reply.session, serves);
+    ck_assert_uint_eq(reply->reply.serves, serves);
     ck_assert_uint_eq(reply->payload->size, status == WIRE_STATUS_OK ? strlen("summary") : 0);
 }
 

@@ -175,7 +175,7 @@ static uint64_t ask_status(uint64_t tag)
 static void apply(uint64_t tag, wire_slot slot)
 {
     stand_forget(stand);
-    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .session = slot},
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .slot = slot},
                            .payload = no_bytes()));
 }
 

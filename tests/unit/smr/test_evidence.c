@@ -300,7 +300,7 @@ TEST(test_calls_do_not_wait_at_a_process_that_is_ending)
 static void ask_who_leads(uint64_t tag, struct wire_ballot known)
 {
     stand_feed(stand, FROM_CLIENT(text_buf(""), .tag = tag, .kind = WIRE_CALL_LEADER,
-                                  .number = known.round, .lowest = known.replica));
+                                  .known_round = known.round, .known_replica = known.replica));
 }
 
 TEST(test_question_who_leads_waits_for_a_newer_leader)

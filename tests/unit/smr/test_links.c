@@ -80,7 +80,8 @@ TEST(test_forwarded_call_has_the_right_of_its_caller)
     start_api(1, 1);
     stand_feed(stand, answer);
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
-    ck_assert_uint_eq(m->reply.status, WIRE_STATUS_DENIED | WIRE_REPLY_FORWARDED);
+    ck_assert_uint_eq(m->reply.status, WIRE_STATUS_DENIED);
+    ck_assert(m->reply.is_forwarded);
     ck_assert(m->reply.tag == 5 && m->client.size == 1 && m->client.bytes[0] == 'c');
 }
 

@@ -66,7 +66,7 @@ static uint64_t answer(void)
 {
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_RESULT, WIRE_ROLE_API, 0);
     ck_assert_int_eq(m->result.status, WIRE_STATUS_OK);
-    return m->result.session;
+    return m->result.slot;
 }
 
 static void read_now(void)

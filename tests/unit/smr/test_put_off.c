@@ -51,12 +51,12 @@ static void read_at(wire_slot index, bool follows)
     stand_feed(stand, FROM(API, 0, READ_AT, .read_at = read, .payload = text_buf("q")));
 }
 
-static void assert_result(enum wire_status status, uint64_t session)
+static void assert_result(enum wire_status status, bool is_for_leader)
 {
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_RESULT, WIRE_ROLE_API, 0);
     ck_assert_uint_eq(m->result.tag, 7);
     ck_assert_int_eq(m->result.status, status);
-    ck_assert_uint_eq(m->result.session, session);
+    ck_assert(m->result.is_for_leader == is_for_leader);
     ck_assert_uint_eq(buf_span(m->payload).size, status == WIRE_STATUS_OK ? 3 : 0);
 }
 
@@ -75,7 +75,7 @@ TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
     stand_nothing(stand);
     ck_assert_uint_eq(asked, 2);
     feed(3, 100, true);
-    assert_result(WIRE_STATUS_OK, 0);
+    assert_result(WIRE_STATUS_OK, false);
     ck_assert_uint_eq(asked, 3);
     ck_assert_uint_eq(asked_ms, 25);
     feed(4, 1, true);
@@ -116,7 +116,7 @@ TEST(test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader)
 {
     feed(1, 5, false);
     read_at(1, true);
-    assert_result(WIRE_STATUS_NOT_LEADER, 1);
+    assert_result(WIRE_STATUS_NOT_LEADER, true);
     feed(2, 5, false);
     feed(3, 5, false);
     stand_nothing(stand);
@@ -129,7 +129,7 @@ TEST(test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off)
     feed(1, 5, true);
     read_at(1, false);
     feed(2, 5, false);
-    assert_result(WIRE_STATUS_NOT_LEADER, 0);
+    assert_result(WIRE_STATUS_NOT_LEADER, false);
     ck_assert_uint_eq(asked, 1);
 }
 

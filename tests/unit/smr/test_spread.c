@@ -262,7 +262,7 @@ TEST(test_api_lets_no_answer_go_after_its_time)
     stand_forget(stand);
     const struct wire_message *m = answered(read_of_a_client(), stand->now + 1);
     ck_assert_int_eq(m->reply.status, WIRE_STATUS_OK);
-    ck_assert_uint_eq(m->reply.session, 1); /* reads may go to any replica */
+    ck_assert(m->reply.spreads);
     m = answered(read_of_a_client(), stand->now);
     ck_assert_int_eq(m->reply.status, WIRE_STATUS_NOT_LEADER);
     ck_assert_uint_eq(m->reply.leader, 1);

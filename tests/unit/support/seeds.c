@@ -34,6 +34,7 @@ enum {
 #define random_u64(random) random_value(random, UINT64_MAX)
 #define random_slot(random) random_value(random, UINT64_MAX / 2)
 #define random_replica(random) (wire_replica) random_value(random, UINT8_MAX)
+#define random_extra(random) (uint8_t)(1 + wire_random_below(random, WIRE_READER_COMPARISON))
 #define random_flag(random) (wire_random_below(random, 2) == 1)
 
 static struct wire_ballot random_ballot(struct wire_random *random)
@@ -77,6 +78,22 @@ static struct wire_generations random_generations(struct wire_random *random)
         births.of[i] = (uint32_t)random_value(random, UINT32_MAX);
     return births;
 }
+
+#define F(kind, field) body.field = random_##kind(random);
+static struct wire_request_body random_request(struct wire_random *random)
+{
+    struct wire_request_body body = {0};
+    WIRE_REQUEST_FIELDS(F)
+    return body;
+}
+
+static struct wire_reply_body random_reply(struct wire_random *random)
+{
+    struct wire_reply_body body = {0};
+    WIRE_REPLY_FIELDS(F)
+    return body;
+}
+#undef F
 
 static struct wire_sender random_sender(struct wire_random *random)
 {

@@ -109,7 +109,7 @@ struct client_done consistent_cut_call(struct client_cluster *cluster, struct cl
     client_cluster_ask(cluster, asks, count, dones);
     for (size_t i = 0; i < count; i++) {
         buf_unref(&dones[i].result);
-        calls->numbers[asks[i].partition] = dones[i].outcome == CLIENT_OK ? dones[i].session : 0;
+        calls->numbers[asks[i].partition] = dones[i].outcome == CLIENT_OK ? dones[i].slot : 0;
         calls->leaders[asks[i].partition] = dones[i].leader;
         dones[i].partition = asks[i].partition;
         failed = dones[i].outcome == CLIENT_OK ? failed : dones[i];

@@ -200,7 +200,7 @@ TEST_LOOP(test_queued_call_that_would_be_in_vain_never_begins, 0, 4)
         inquire('b', (struct wire_inquiry){.tag = 2, .left_ms = 0});
     } else if (_i == 2) {
         stand_pass(stand, 6 * WIRE_SECOND);
-        ck_assert(assert_reply(2, WIRE_STATUS_BUSY)->reply.session);
+        ck_assert(assert_reply(2, WIRE_STATUS_BUSY)->reply.was_dropped);
     } else {
         feed(FROM(PROPOSER, 0, LEADERSHIP,
                   .leadership = {.ballot = BALLOT(4, 1), .answering = true}));
@@ -241,7 +241,7 @@ TEST_LOOP(test_announced_write_is_invited_and_has_its_room_kept_for_a_while, 0, 
                      WIRE_CALL_PENDING);
     finish(open, 0);
     assert_reply(1, WIRE_STATUS_OK);
-    ck_assert(!assert_reply(2, WIRE_STATUS_BUSY)->reply.session);
+    ck_assert(!assert_reply(2, WIRE_STATUS_BUSY)->reply.was_dropped);
     put('c', 3, 100);
     stand_nothing(stand);
     if (_i == 0)
@@ -285,7 +285,7 @@ static void forward(uint64_t tag, uint8_t kind)
 {
     feed(FROM(
         ACCEPTOR, 0, FORWARD, .payload = text_buf("q"),
-        .forward = {.peer = 1, .caller = {.size = 1}, .tag = tag, .kind = kind, .number = LARGE}));
+        .forward = {.peer = 1, .caller = {.size = 1}, .request = {.tag = tag, .kind = kind, .number = LARGE}}));
 }
 
 /* An older follower sends no receipts. */
