@@ -21,11 +21,11 @@
 
 #include "server/machine/kv_deal.h"
 #include "server/machine/kv_turn.h"
-#include "wire/base/hash.h"
+#include "tests/unit/server/model_states.h"
 #include "wire/log/feature.h"
 
 enum { PARTS = 3, CALLS = 2, TRIES = 2, DEALS = CALLS * TRIES, BLOB = 128, ABSENT = 99, READS = 4 };
-enum { STATES_MAX = 1 << 20, PLACES = 1 << 21 };
+enum { STATES_MAX = 1 << 20 };
 
 /* Beside the bits of `guards`: the call reads an empty range around these keys, and leaves them. */
 enum { AS_RANGE = 1 << PARTS };
@@ -121,8 +121,8 @@ struct state {
     int8_t seen[2];             /* by it */
 };
 
-static struct state *states;
-static uint32_t *places, count;
+static struct state states[STATES_MAX];
+static struct model_states met = MODEL_STATES(states, STATES_MAX);
 static struct state now;      /* from which the search goes on ... */
 static bool goes_on;          /* ... to another one */
 static struct kv_store store; /* of the partition at hand */
@@ -133,23 +133,14 @@ static struct wire_writer body, inner, answer;
 
 static void fail(const char *what)
 {
-    printf("FAILED %s: %s, after %u states\n", scene->name, what, count);
+    printf("FAILED %s: %s, after %u states\n", scene->name, what, met.count);
     exit(1);
 }
 
 static void add(const struct state *s)
 {
     goes_on = goes_on || memcmp(s, &now, sizeof now) != 0;
-    uint64_t hash = wire_hash(span_of(s, sizeof *s));
-    uint32_t *place = &places[hash % PLACES];
-    while (*place != 0 && memcmp(&states[*place - 1], s, sizeof *s) != 0)
-        place = place + 1 == places + PLACES ? places : place + 1;
-    if (*place != 0)
-        return;
-    if (count == STATES_MAX)
-        fail("there are too many states");
-    states[count++] = *s;
-    *place = count;
+    model_note(&met, s);
 }
 
 /* --- a partition ------------------------------------------------------------------------------ */
@@ -667,14 +658,13 @@ static void search(void)
     struct state first;
     memset(&first, 0, sizeof first);
     memset(first.value, ABSENT, sizeof first.value);
-    memset(places, 0, PLACES * sizeof *places);
-    count = 0;
+    model_forget(&met);
     now = first;
     for (int p = 0; scene->reserves && p < PARTS; p++)
         if ((scene->parts[1] >> p & 1) != 0)
             reserve(&first, p);
     add(&first);
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < met.count; i++) {
         now = states[i];
         goes_on = false;
         check(&now);
@@ -682,13 +672,11 @@ static void search(void)
         if (!goes_on)
             check_end(&now);
     }
-    printf("ok      %s: %u states\n", scene->name, count);
+    printf("ok      %s: %u states\n", scene->name, met.count);
 }
 
 int main(void)
 {
-    states = wire_alloc(STATES_MAX * sizeof *states);
-    places = wire_alloc(PLACES * sizeof *places);
     kv_store_init(&store, NULL);
     empty = store;
     for (size_t i = 0; i < sizeof scenes / sizeof scenes[0]; i++) {
@@ -700,7 +688,5 @@ int main(void)
     wire_writer_free(&body);
     wire_writer_free(&inner);
     wire_writer_free(&answer);
-    free(states);
-    free(places);
     return 0;
 }

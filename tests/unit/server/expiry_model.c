@@ -9,8 +9,7 @@
  * find a violation for each of the mistakes below: otherwise it would prove nothing. */
 #include <stdio.h>
 #include <stdlib.h>
-#include "wire/base/buf.h"
-#include "wire/base/hash.h"
+#include "tests/unit/server/model_states.h"
 
 enum { TIME_MAX = 4, AHEAD = 2, COPIES = 5, NO_LAG = INT8_MIN, STATES_MAX = 1 << 20 };
 
@@ -56,37 +55,16 @@ struct state {
     struct page late; /* of a slow mover */
 };
 
+static struct state states[STATES_MAX];
+static struct model_states met = MODEL_STATES(states, STATES_MAX);
 static enum mistake mistake;
-static struct state *states; /* all that were met, in order */
-static uint32_t *places;     /* open hash of them: index + 1 */
-static uint32_t count;       /* how many */
-static uint32_t shortened;   /* those in which OWN counts only thanks to a renewal */
-static bool is_violated;     /* a key returns */
+static uint32_t shortened; /* those in which OWN counts only thanks to a renewal */
+static bool is_violated;   /* a key returns */
 
 static void meet(const struct state *s)
 {
-    size_t size = 2 * (size_t)STATES_MAX;
-    size_t at = wire_hash(span_of(s, sizeof *s)) % size;
-    for (; places[at] != 0; at = (at + 1) % size)
-        if (memcmp(&states[places[at] - 1], s, sizeof *s) == 0)
-            return;
-    if (count == STATES_MAX) {
-        fputs("the model has too many states\n", stderr);
-        exit(EXIT_FAILURE);
-    }
-    states[count] = *s;
-    places[at] = ++count;
+    model_note(&met, s);
 }
-
-/* Meets the state `n` that those statements make of `s`, if the condition holds. */
-#define WHEN(condition, ...)                                                                       \
-    do {                                                                                           \
-        struct state n = *s;                                                                       \
-        if (condition) {                                                                           \
-            __VA_ARGS__;                                                                           \
-            meet(&n);                                                                              \
-        }                                                                                          \
-    } while (0)
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
@@ -174,9 +152,9 @@ static void go_on(const struct state *s)
 static void search(enum mistake with)
 {
     mistake = with;
-    count = shortened = 0;
+    shortened = 0;
     is_violated = false;
-    memset(places, 0, 2 * (size_t)STATES_MAX * sizeof *places);
+    model_forget(&met);
     for (int expiry = 2; expiry <= TIME_MAX; expiry++)
         meet(&(struct state){.source_time = 1,
                              .target_time = 1,
@@ -184,7 +162,7 @@ static void search(enum mistake with)
                              .is_noted = true,
                              .lag = NO_LAG,
                              .renewed_lag = NO_LAG});
-    for (uint32_t i = 0; i < count && !is_violated; i++) {
+    for (uint32_t i = 0; i < met.count && !is_violated; i++) {
         judge(&states[i]);
         go_on(&states[i]);
     }
@@ -198,15 +176,11 @@ int main(void)
 #undef X
     };
     bool is_well = true;
-    states = wire_calloc(STATES_MAX, sizeof *states);
-    places = wire_calloc(2 * (size_t)STATES_MAX, sizeof *places);
     for (enum mistake with = NONE; with < MISTAKE_COUNT; with++) {
         search(with);
-        printf("mistake: %s. After %u states: %s\n", texts[with], count,
+        printf("mistake: %s. After %u states: %s\n", texts[with], met.count,
                is_violated ? "a key that had expired returns" : "no violation");
         is_well &= with == NONE ? !is_violated && shortened > 0 : is_violated;
     }
-    free(states);
-    free(places);
     return is_well ? EXIT_SUCCESS : EXIT_FAILURE;
 }

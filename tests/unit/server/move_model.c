@@ -11,8 +11,7 @@
  * for each of the mistakes below: otherwise it would prove nothing. */
 #include <stdio.h>
 #include <stdlib.h>
-#include "wire/base/buf.h"
-#include "wire/base/hash.h"
+#include "tests/unit/server/model_states.h"
 
 enum { ROUNDS = 2, COPIES = 3, NUMBERS = 2, MOVERS = 2, STATES_MAX = 1 << 21 };
 
@@ -86,10 +85,9 @@ struct state {
     struct mover movers[MOVERS];
 };
 
+static struct state states[STATES_MAX];
+static struct model_states met = MODEL_STATES(states, STATES_MAX);
 static enum mistake mistake;
-static struct state *states;  /* all that were met, in order */
-static uint32_t *places;      /* open hash of them: index + 1 */
-static uint32_t count;        /* how many */
 static uint32_t finished;     /* those in which the target owns both additions */
 static const char *violation; /* the first one found */
 
@@ -109,31 +107,12 @@ static const char *judge(const struct state *s)
 
 static void meet(const struct state *s)
 {
-    size_t size = 2 * (size_t)STATES_MAX;
-    size_t at = wire_hash(span_of(s, sizeof *s)) % size;
-    for (; places[at] != 0; at = (at + 1) % size)
-        if (memcmp(&states[places[at] - 1], s, sizeof *s) == 0)
-            return;
-    if (count == STATES_MAX) {
-        fputs("the model has too many states\n", stderr);
-        exit(EXIT_FAILURE);
-    }
-    states[count] = *s;
-    places[at] = ++count;
+    if (!model_note(&met, s))
+        return;
     finished += s->target == PASSED && s->copy.client == 1 && s->copy.deal == 1;
     if (violation == NULL)
         violation = judge(s);
 }
-
-/* Meets the state `n` that those statements make of `s`, if the condition holds. */
-#define WHEN(condition, ...)                                                                       \
-    do {                                                                                           \
-        struct state n = *s;                                                                       \
-        if (condition) {                                                                           \
-            __VA_ARGS__;                                                                           \
-            meet(&n);                                                                              \
-        }                                                                                          \
-    } while (0)
 
 static bool owns(const struct state *s)
 {
@@ -254,11 +233,11 @@ static void client(const struct state *s)
 static void search(enum mistake with)
 {
     mistake = with;
-    count = finished = 0;
+    finished = 0;
     violation = NULL;
-    memset(places, 0, 2 * (size_t)STATES_MAX * sizeof *places);
+    model_forget(&met);
     meet(&(struct state){0});
-    for (uint32_t i = 0; i < count && violation == NULL; i++) {
+    for (uint32_t i = 0; i < met.count && violation == NULL; i++) {
         const struct state *s = &states[i];
         change_phases(s);
         close_rounds(s);
@@ -280,15 +259,11 @@ int main(void)
 #undef X
     };
     bool is_well = true;
-    states = wire_calloc(STATES_MAX, sizeof *states);
-    places = wire_calloc(2 * (size_t)STATES_MAX, sizeof *places);
     for (enum mistake with = NONE; with < MISTAKE_COUNT; with++) {
         search(with);
-        printf("mistake: %s. After %u states: %s\n", texts[with], count,
+        printf("mistake: %s. After %u states: %s\n", texts[with], met.count,
                violation == NULL ? "no violation" : violation);
         is_well &= with == NONE ? violation == NULL && finished > 0 : violation != NULL;
     }
-    free(states);
-    free(places);
     return is_well ? EXIT_SUCCESS : EXIT_FAILURE;
 }
