@@ -8,6 +8,7 @@
 
 #include "actors/os/disk.h"
 #include "wire/base/hash.h"
+#include "wire/cli/say.h"
 
 enum {
     FORMAT = 1,
@@ -89,14 +90,7 @@ static int write_all(const char *path, struct span bytes)
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
     if (file < 0)
         return errno;
-    int code = 0;
-    for (size_t done = 0; code == 0 && done < bytes.size;) {
-        ssize_t size = write(file, bytes.data + done, bytes.size - done);
-        if (size < 0)
-            code = errno;
-        else
-            done += (size_t)size;
-    }
+    int code = wire_write_all(file, bytes) ? 0 : errno;
     if (code == 0 && fsync(file) != 0)
         code = errno;
     close(file);

@@ -31,23 +31,11 @@ void dump_print_pairs(uint64_t pairs)
     printf("%" PRIu64 " pair%s\n", pairs, pairs == 1 ? "" : "s");
 }
 
-static bool write_file(int file, struct span bytes)
-{
-    while (bytes.size > 0) {
-        ssize_t written = write(file, bytes.data, bytes.size);
-        if (written < 0 && errno != EINTR)
-            return false;
-        if (written > 0)
-            bytes = span_of(bytes.data + written, bytes.size - (size_t)written);
-    }
-    return true;
-}
-
 /* False: it cannot be written; self->error says why. */
 static bool flush(struct dump_text *self)
 {
     struct span bytes = wire_writer_span(&self->out);
-    bool is_written = self->path == NULL ? wire_print(bytes) : write_file(self->file, bytes);
+    bool is_written = self->path == NULL ? wire_print(bytes) : wire_write_all(self->file, bytes);
     self->error = is_written ? 0 : errno;
     wire_writer_clear(&self->out);
     return is_written;

@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+#include "wire/cli/say.h"
 
 enum { LIST_BYTES_MAX = 1024 * 1024 }; /* some ten thousand clients */
 
@@ -154,18 +155,6 @@ bool key_files_parse_list(const char *path, struct span text, struct wire_list *
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static bool write_all(int file, struct span left)
-{
-    while (left.size > 0) {
-        ssize_t done = write(file, left.data, left.size);
-        if (done < 0 && errno != EINTR)
-            return false;
-        if (done > 0)
-            left = span_of(left.data + done, left.size - (size_t)done);
-    }
-    return true;
-}
-
 static bool sync_directory_of(const char *path)
 {
     char copy[PATH_MAX];
@@ -186,7 +175,7 @@ static bool replace(const char *path, struct span text, mode_t mode, char *probl
     int file = mkostemp(draft, O_CLOEXEC);
     if (file < 0)
         return fail(problem, path, "cannot be written: ", strerror(errno));
-    bool is_done = write_all(file, text) && fchmod(file, mode) == 0 && fsync(file) == 0 &&
+    bool is_done = wire_write_all(file, text) && fchmod(file, mode) == 0 && fsync(file) == 0 &&
                    rename(draft, path) == 0 && sync_directory_of(path);
     if (!is_done) {
         fail(problem, path, "cannot be written: ", strerror(errno));
@@ -250,7 +239,7 @@ void key_files_forbid_dumps(void)
 {
     const struct rlimit none = {0};
     int filter = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
-    if (setrlimit(RLIMIT_CORE, &none) != 0 || filter < 0 || !write_all(filter, span_text("0")))
+    if (setrlimit(RLIMIT_CORE, &none) != 0 || filter < 0 || !wire_write_all(filter, span_text("0")))
         prctl(PR_SET_DUMPABLE, 0);
     if (filter >= 0)
         close(filter);

@@ -180,3 +180,15 @@ bool wire_print(struct span bytes)
     }
     return true;
 }
+
+bool wire_write_all(int file, struct span bytes)
+{
+    while (bytes.size > 0) {
+        ssize_t done = write(file, bytes.data, bytes.size);
+        if (done < 0 && errno != EINTR)
+            return false;
+        if (done > 0)
+            bytes = span_of(bytes.data + done, bytes.size - (size_t)done);
+    }
+    return true;
+}

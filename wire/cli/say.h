@@ -45,5 +45,7 @@ void wire_say_die(int status, const char *format, ...)
 
 /* Writes all the bytes to stdout, as they are; false: it takes no more, errno says why. */
 bool wire_print(struct span bytes);
+/* Likewise to a blocking descriptor, but it goes on after a signal. */
+bool wire_write_all(int file, struct span bytes);
 
 #endif

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/redis/commands/execution_script.h"
+#include "wire/cli/say.h"
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define HAS_SHADOW true /* a sanitizer takes terabytes of addresses, and opens files */
@@ -76,17 +77,6 @@ static bool read_all(void *bytes, size_t size)
     return true;
 }
 
-static bool write_all(const void *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t more = write(STDIN_FILENO, (const char *)bytes + done, size - done);
-        if (more < 0 && errno != EINTR)
-            return false;
-        done += more < 0 ? 0 : (size_t)more;
-    }
-    return true;
-}
-
 /* With one call, if the socket takes it all: each call may wake the other process. */
 static bool write_report(const struct wire_writer *report)
 {
@@ -96,7 +86,7 @@ static bool write_report(const struct wire_writer *report)
     if (sent < (ssize_t)sizeof size) /* no signal has a handler here, and the socket blocks */
         return false;
     size_t done = (size_t)sent - sizeof size;
-    return write_all(report->data + done, report->size - done);
+    return wire_write_all(STDIN_FILENO, span_of(report->data + done, report->size - done));
 }
 
 /* False: there will be no other. */

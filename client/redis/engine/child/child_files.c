@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "actors/os/random.h"
+#include "wire/cli/say.h"
 #include "wire/cli/words.h"
 
 #define LIST FOLDER_FILES "/" FOLDER_LIST
@@ -96,7 +97,7 @@ const char *child_append(struct child *self, enum role_file file, struct span by
     if (file == ROLE_SNAPSHOT && run->snapshot < 0)
         run->snapshot = folder_create(run->folder, FOLDER_FILES "/" FOLDER_FIRST_SNAPSHOT);
     int target = file == ROLE_SNAPSHOT ? run->snapshot : run->log.file;
-    return target >= 0 && folder_append(target, bytes) ? NULL : fail_to_write(self);
+    return target >= 0 && wire_write_all(target, bytes) ? NULL : fail_to_write(self);
 }
 
 const char *child_finish_files(struct child *self)

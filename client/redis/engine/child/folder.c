@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "wire/cli/say.h"
 
 #define NAME "madkv-engine-"
 
@@ -85,23 +86,12 @@ int folder_create(int folder, const char *name)
     return openat(folder, name, O_RDWR | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
 }
 
-bool folder_append(int file, struct span bytes)
-{
-    for (size_t done = 0; done < bytes.size;) {
-        ssize_t size = write(file, bytes.data + done, bytes.size - done);
-        if (size < 0 && errno != EINTR)
-            return false;
-        done += size < 0 ? 0 : (size_t)size;
-    }
-    return true;
-}
-
 bool folder_write(int folder, const char *name, struct span bytes)
 {
     int file = folder_create(folder, name);
     if (file < 0)
         return false;
-    bool is_written = folder_append(file, bytes);
+    bool is_written = wire_write_all(file, bytes);
     int error = errno;
     close(file);
     errno = error;

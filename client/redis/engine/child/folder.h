@@ -28,8 +28,7 @@ void folder_sweep(const char *parent);
 
 /* Creates a file in the folder, and returns its descriptor, or -1 with errno. */
 int folder_create(int folder, const char *name);
-/* Each of these returns false with errno. */
-bool folder_append(int file, struct span bytes);
+/* Returns false with errno. */
 bool folder_write(int folder, const char *name, struct span bytes);
 
 #endif

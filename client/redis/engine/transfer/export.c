@@ -68,7 +68,7 @@ static bool copy_batch(struct exporter *self, struct calls_fetch *fetch, int fil
         if (bytes.size == 0 ||
             (fetch->kind == ENGINE_RECORD && engine_record_open(bytes, &bytes).bad))
             return false;
-        if (!folder_append(file, bytes))
+        if (!wire_write_all(file, bytes))
             return fail_to_write(transfer, WIRE_EXIT_STORAGE);
         self->bytes += bytes.size;
     }
@@ -84,7 +84,7 @@ static bool write_file(struct exporter *self, const char *name, const char *text
     if (file < 0)
         return fail_to_write(self->transfer, WIRE_EXIT_STORAGE);
     bool is_whole =
-        folder_append(file, span_text(text)) || fail_to_write(self->transfer, WIRE_EXIT_STORAGE);
+        wire_write_all(file, span_text(text)) || fail_to_write(self->transfer, WIRE_EXIT_STORAGE);
     while (is_whole && fetch.next < fetch.end)
         is_whole = copy_batch(self, &fetch, file);
     is_whole = is_whole && (fsync(file) == 0 || fail_to_write(self->transfer, WIRE_EXIT_STORAGE));

@@ -14,6 +14,7 @@
 #include "client/redis/base/resp.h"
 #include "client/redis/engine/child/folder.h"
 #include "client/redis/engine/rules/role.h"
+#include "wire/cli/say.h"
 
 #define MANIFESTS "*.manifest"
 #define BASES "*.[0-9]*.base.[ar][od][fb]" /* Redis' names for the files in a manifest */
@@ -93,7 +94,7 @@ static bool append(struct source *self, int copy, struct span bytes)
                              "cannot copy '%s' into %s: it exceeds the %" PRIu64 " MiB for the "
                              "engine's files; give --engine_dir a larger folder, or one on a disk",
                              settings->import_path, settings->folder, settings->folder_bytes >> 20);
-    return folder_append(copy, bytes) || fail_to_copy(self);
+    return wire_write_all(copy, bytes) || fail_to_copy(self);
 }
 
 /* Appends the rest of `in` to the copy. */
