@@ -7,30 +7,17 @@
 
 #include "actors/os/small_file.h"
 #include "server/joiner/joiner.h"
-#include "wire/base/version.h"
 #include "wire/cli/say.h"
 
 static const char NAME[] = "inherited";
 
-/* Returns how many managers have answered. *alike: how many of them run this program. An older one
- * names no release also while the cluster goes back. */
-static size_t ask_managers(const struct node *node, const char **release, size_t *alike)
+static struct client_way_back ask_managers(const struct node *node)
 {
     struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
-    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
-    size_t answered = 0;
     for (size_t i = 0; i < node->manager_count; i++)
         nodes[i] = (struct client_node){node->managers[i], node_identity(node)->cluster,
                                         WIRE_GROUP_MANAGERS, WIRE_NO_REPLICA, 0};
-    client_status_of(nodes, node->manager_count, JOIN_STATUS_MS, answers);
-    *release = status_oldest_release(answers, node->manager_count);
-    *alike = 0;
-    for (size_t i = 0; i < node->manager_count; i++) {
-        answered += answers[i].error == WIRE_OK;
-        *alike += span_equal(status_text(&answers[i], "replica.version"), span_text(wire_version));
-        wire_writer_free(&answers[i].figures);
-    }
-    return answered;
+    return client_ask_way_back(nodes, node->manager_count, JOIN_STATUS_MS);
 }
 
 /* release: NULL removes the file. One that comes back after a crash only keeps the way open. */
@@ -64,15 +51,15 @@ void way_back_inherit(struct node *node, bool is_new)
     const enum wire_error error = small_file_read(node->backer_path, NAME, &stored);
     const bool is_stored = error == WIRE_OK && stored.size > 1 && stored.data[stored.size - 1] == 0;
     if (error != WIRE_NOT_FOUND || is_new) {
-        size_t alike;
-        size_t answered = ask_managers(node, &release, &alike);
-        if (answered == 0 && !is_stored)
+        struct client_way_back said = ask_managers(node);
+        if (said.answered == 0 && !is_stored)
             wire_say("waiting for a manager to say whether the way back is open");
-        while (answered == 0 && !is_stored) {
+        while (said.answered == 0 && !is_stored) {
             poll(NULL, 0, JOIN_PAUSE_MS);
-            answered = ask_managers(node, &release, &alike);
+            said = ask_managers(node);
         }
-        if (release == NULL && is_stored && 2 * alike <= node->manager_count)
+        release = said.release;
+        if (release == NULL && is_stored && 2 * said.alike <= node->manager_count)
             release = (const char *)stored.data;
         store(node, release);
     }

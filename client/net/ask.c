@@ -9,6 +9,7 @@
 
 #include "client/net/link.h"
 #include "wire/base/figures.h"
+#include "wire/base/version.h"
 #include "wire/log/feature.h"
 #include "wire/net/dial.h"
 
@@ -42,18 +43,24 @@ uint64_t status_applied(const struct client_status *status)
     return status_number(status, "applier.applied_slot", 0);
 }
 
-const char *status_oldest_release(const struct client_status *answers, size_t count)
+struct client_way_back client_ask_way_back(const struct client_node *managers, size_t count, int64_t timeout_ms)
 {
 #define X(name, features) name,
-    static const char *const releases[] = {WIRE_RELEASES(X)};
+    static const char *const releases[] = {WIRE_RELEASES(X) NULL};
 #undef X
-    for (size_t i = 0; i < sizeof releases / sizeof releases[0]; i++) {
-        for (size_t k = 0; k < count; k++) {
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
+    struct client_way_back said = {0};
+    client_status_of(managers, count, timeout_ms, answers);
+    for (size_t i = 0; releases[i] != NULL && said.release == NULL; i++)
+        for (size_t k = 0; k < count; k++)
             if (span_equal(status_text(&answers[k], "replica.compatible_with"), span_text(releases[i])))
-                return releases[i];
-        }
+                said.release = releases[i];
+    for (size_t i = 0; i < count; i++) {
+        said.answered += answers[i].error == WIRE_OK;
+        said.alike += span_equal(status_text(&answers[i], "replica.version"), span_text(wire_version));
+        wire_writer_free(&answers[i].figures);
     }
-    return NULL;
+    return said;
 }
 
 bool status_leads(const struct client_status *status)

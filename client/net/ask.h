@@ -32,8 +32,6 @@ struct span status_text(const struct client_status *status, const char *name);
 /* Returns the last slot that the node has applied, or 0. */
 uint64_t status_applied(const struct client_status *status);
 bool status_leads(const struct client_status *status);
-/* Returns the oldest release to which one of these nodes keeps the way back open, or NULL. */
-const char *status_oldest_release(const struct client_status *answers, size_t count);
 
 /* An operator's order to one replica (ADMIN). */
 struct client_order {
@@ -67,6 +65,12 @@ void client_status_many(const char *const *addresses, size_t count, int64_t time
                         struct client_status *results);
 /* Likewise, but a node counts as silent if another one answers at its address. */
 void client_status_of(const struct client_node *nodes, size_t count, int64_t timeout_ms, struct client_status *results);
+/* What managers say of the way back. An older program names no release, also while the cluster goes back. */
+struct client_way_back {
+    const char *release;    /* the oldest to which one of them keeps it open, or NULL */
+    size_t answered, alike; /* how many have answered, and how many of those run this program */
+};
+struct client_way_back client_ask_way_back(const struct client_node *managers, size_t count, int64_t timeout_ms);
 /* Asks all places of the list for their status, and notes the answers in it. */
 void client_find_managers(struct client_managers *list, int64_t timeout_ms);
 /* Who answers at that address within timeout_ms. False: no node does; at once if nothing listens there. */

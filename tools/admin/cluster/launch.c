@@ -101,16 +101,12 @@ static void add_servers(const struct cluster *cluster, struct wire_writer *out)
 static void add_release(const struct cluster *cluster, struct wire_writer *out)
 {
     struct client_node nodes[WIRE_REPLICA_COUNT_MAX];
-    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {0};
     for (wire_replica r = 0; r < cluster->manager_count; r++)
         nodes[r] =
             cluster_node(cluster, &(struct wire_seat){.group = WIRE_GROUP_MANAGERS, .replica = r});
-    client_status_of(nodes, cluster->manager_count, STATUS_MS, answers);
-    const char *release = status_oldest_release(answers, cluster->manager_count);
+    const char *release = client_ask_way_back(nodes, cluster->manager_count, STATUS_MS).release;
     if (release != NULL)
         wire_write_format(out, " --compatible_with %s", release);
-    for (wire_replica r = 0; r < cluster->manager_count; r++)
-        wire_writer_free(&answers[r].figures);
 }
 
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
