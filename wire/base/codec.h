@@ -175,6 +175,18 @@ void wire_code_skip(struct wire_codec codec, uint32_t count);
         return WIRE_OK;                                                                            \
     }
 
+/* For a struct that owns memory: WIRE_MALFORMED frees it, by `tag`_free. */
+#define WIRE_OWNING_DECODER(name, tag, code)                                                       \
+    enum wire_error name(struct span bytes, struct tag *the_##tag)                                 \
+    {                                                                                              \
+        struct wire_reader in = wire_reader_of(bytes);                                             \
+        *the_##tag = (struct tag){0};                                                              \
+        code(wire_reading(&in), the_##tag);                                                        \
+        if (wire_read_end(&in) != WIRE_OK)                                                         \
+            tag##_free(the_##tag);                                                                 \
+        return wire_read_end(&in);                                                                 \
+    }
+
 /* Defines a function that reads the next item of a list, and returns false if the list has ended or
  * is bad. */
 #define WIRE_ITERATOR(name, tag, code)                                                             \

@@ -135,17 +135,7 @@ static void code_call(struct wire_codec codec, struct wire_map_call *call)
 }
 
 WIRE_ENCODER(wire_map_call_encode, wire_map_call, code_call)
-
-enum wire_error wire_map_call_decode(struct span bytes, struct wire_map_call *call)
-{
-    struct wire_reader in = wire_reader_of(bytes);
-    *call = (struct wire_map_call){0};
-    code_call(wire_reading(&in), call);
-    if (wire_read_end(&in) == WIRE_OK)
-        return WIRE_OK;
-    wire_map_call_free(call);
-    return WIRE_MALFORMED;
-}
+WIRE_OWNING_DECODER(wire_map_call_decode, wire_map_call, code_call)
 
 void wire_map_call_free(struct wire_map_call *call)
 {

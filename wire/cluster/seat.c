@@ -127,17 +127,7 @@ static void code_call(struct wire_codec codec, struct wire_seat_call *call)
 }
 
 WIRE_ENCODER(wire_seat_call_encode, wire_seat_call, code_call)
-
-enum wire_error wire_seat_call_decode(struct span bytes, struct wire_seat_call *call)
-{
-    struct wire_reader in = wire_reader_of(bytes);
-    *call = (struct wire_seat_call){0};
-    code_call(wire_reading(&in), call);
-    if (wire_read_end(&in) == WIRE_OK)
-        return WIRE_OK;
-    *call = (struct wire_seat_call){0};
-    return WIRE_MALFORMED;
-}
+WIRE_DECODER(wire_seat_call_decode, wire_seat_call, code_call)
 
 void wire_seat_answer_encode(enum wire_seat_verdict verdict, const struct wire_seats *seats,
                              struct wire_writer *out)

@@ -67,7 +67,7 @@ void wire_seats_encode(const struct wire_seats *self, struct wire_writer *out);
 bool wire_seats_read(struct wire_reader *in, struct wire_seats *self);
 
 void wire_seat_call_encode(const struct wire_seat_call *call, struct wire_writer *out);
-/* Returns WIRE_OK, or WIRE_MALFORMED with *call zeroed. */
+/* Returns WIRE_OK, or WIRE_MALFORMED with *call untouched. */
 enum wire_error wire_seat_call_decode(struct span bytes, struct wire_seat_call *call);
 
 void wire_seat_answer_encode(enum wire_seat_verdict verdict, const struct wire_seats *seats,
