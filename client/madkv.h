@@ -719,6 +719,17 @@ const char *madkv_problem(const struct madkv *kv);
 /* Whether the last call ended because of its time-out. */
 bool madkv_timed_out(const struct madkv *kv);
 
+/* madkv_problem as a number, for programs: its words may change. A later version may name some of the OTHER reasons. */
+enum madkv_reason {
+    MADKV_REASON_OTHER,       /* none of these, or the call has ended well */
+    MADKV_REASON_TIMEOUT,     /* its time-out has ended */
+    MADKV_REASON_NO_ROOM,     /* likewise, while the servers' disks were full */
+    MADKV_REASON_UNSUPPORTED, /* servers do not know the call, or cannot use it until all of them are up and upgraded */
+    MADKV_REASON_DENIED,      /* the service refuses the client's key, or that key lacks the right */
+    MADKV_REASON_NO_MEMORY,   /* the library has run out of memory */
+};
+enum madkv_reason madkv_reason(const struct madkv *kv);
+
 #ifdef __cplusplus
 }
 #endif

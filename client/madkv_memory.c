@@ -16,7 +16,7 @@ static bool has_key;
 
 static void explain(struct madkv *kv)
 {
-    kv->reason = CLIENT_REASON_NONE;
+    kv->reason = CLIENT_REASON_NO_MEMORY;
     snprintf(kv->problem, sizeof kv->problem, "%s",
              HANDLE_NO_MEMORY ": writes in flight may or may not be applied");
 }

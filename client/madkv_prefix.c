@@ -61,8 +61,10 @@ enum madkv_outcome madkv_delete_prefix(struct madkv *kv, const void *prefix, siz
         return handle_invalid(kv, "the prefix to delete is 1 to 511 bytes");
     memcpy(kept, prefix, prefix_size);
     self.outcome = madkv_clone(kv, NULL, &self.deleter);
-    if (self.outcome != MADKV_OK)
+    if (self.outcome != MADKV_OK) {
         handle_invalid(kv, HANDLE_NO_MEMORY ": nothing was changed");
+        kv->reason = CLIENT_REASON_NO_MEMORY;
+    }
     for (bool more = true; more && self.outcome == MADKV_OK; more = madkv_more(kv)) {
         self.outcome = madkv_scan_with(kv, &range);
         delete_page(&self, &range);

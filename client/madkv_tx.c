@@ -28,6 +28,7 @@ struct madkv_tx {
 static enum madkv_tx_status lack_memory(struct madkv_tx *tx)
 {
     tx->state.problem = memcpy(tx->problem, HANDLE_NO_MEMORY, sizeof HANDLE_NO_MEMORY);
+    tx->reason = CLIENT_REASON_NO_MEMORY;
     return tx->error = MADKV_TX_HUNG_UP;
 }
 
@@ -361,6 +362,7 @@ enum madkv_tx_status madkv_transact(struct madkv *kv, madkv_tx_function *functio
     enum madkv_tx_status status = MADKV_TX_CONFLICT;
     if (tx == NULL) {
         handle_invalid(kv, HANDLE_NO_MEMORY);
+        kv->reason = CLIENT_REASON_NO_MEMORY;
         return MADKV_TX_HUNG_UP;
     }
     tx->kv = kv;

@@ -10,8 +10,10 @@
 
 #define X(name, text) text,
 static const char *const OUTCOME_TEXTS[] = {CLIENT_OUTCOMES(X)};
-static const char *const REASON_TEXTS[] = {CLIENT_REASONS(X)};
 static const char *const TROUBLE_TEXTS[] = {CLIENT_TROUBLES(X)};
+#undef X
+#define X(name, number, text) text,
+static const char *const REASON_TEXTS[] = {CLIENT_REASONS(X)};
 #undef X
 
 const char *client_outcome_text(enum client_outcome outcome)

@@ -132,32 +132,33 @@ enum client_outcome {
 #undef X
 };
 
-/* Why it did not end well. */
+/* Why it did not end well. The second column is for programs: enum madkv_reason. */
 #define CLIENT_REASONS(X)                                                                          \
-    X(NONE, "no reason")                                                                           \
-    X(TIMEOUT, "timeout")                                                                          \
-    X(NO_ROOM, "timeout: no room on the disk")                                                     \
-    X(CANCELLED, "cancelled")                                                                      \
-    X(REFUSED, "the service does not know this call")                                              \
-    X(OLDER, "a replica is down, or of a version that does not know this call")                    \
-    X(NO_WATCH, "a server is of a version that does not know watches")                             \
-    X(APART, "the keys belong to different partitions")                                            \
-    X(SESSION_GONE, "the session ended while the call was in doubt")                               \
-    X(STALE, "the service has answered this call before")                                          \
-    X(MOVED, "the key moved to another group while the call was in doubt")                         \
-    X(WRONG_GROUP, "these servers do not hold that key")                                           \
-    X(BAD_ANSWER, "the answer is malformed")                                                       \
-    X(TOO_LARGE, "the result is too large")                                                        \
-    X(DENIED, "this client's key lacks the right for the call")                                    \
-    X(PREFIX, "the prefix of this client's right does not cover the call")                         \
-    X(KEY, "the service refuses this client's key, or requires one")                               \
-    X(OTHER_CLUSTER, "the addresses lead to another cluster")                                      \
-    X(NOT_FOUNDED, "the managers have no cluster yet")                                             \
-    X(CLOSED, "the client was closed")                                                             \
-    X(PARTIAL, "these servers are one partition of several; a scan needs the managers' addresses")
+    X(NONE, OTHER, "no reason")                                                                    \
+    X(TIMEOUT, TIMEOUT, "timeout")                                                                 \
+    X(NO_ROOM, NO_ROOM, "timeout: no room on the disk")                                            \
+    X(CANCELLED, OTHER, "cancelled")                                                               \
+    X(REFUSED, UNSUPPORTED, "the service does not know this call")                                 \
+    X(OLDER, UNSUPPORTED, "a replica is down, or of a version that does not know this call")       \
+    X(NO_WATCH, UNSUPPORTED, "a server is of a version that does not know watches")                \
+    X(APART, OTHER, "the keys belong to different partitions")                                     \
+    X(SESSION_GONE, OTHER, "the session ended while the call was in doubt")                        \
+    X(STALE, OTHER, "the service has answered this call before")                                   \
+    X(MOVED, OTHER, "the key moved to another group while the call was in doubt")                  \
+    X(WRONG_GROUP, OTHER, "these servers do not hold that key")                                    \
+    X(BAD_ANSWER, OTHER, "the answer is malformed")                                                \
+    X(TOO_LARGE, OTHER, "the result is too large")                                                 \
+    X(DENIED, DENIED, "this client's key lacks the right for the call")                            \
+    X(PREFIX, DENIED, "the prefix of this client's right does not cover the call")                 \
+    X(KEY, DENIED, "the service refuses this client's key, or requires one")                       \
+    X(OTHER_CLUSTER, OTHER, "the addresses lead to another cluster")                               \
+    X(NOT_FOUNDED, OTHER, "the managers have no cluster yet")                                      \
+    X(NO_MEMORY, NO_MEMORY, "out of memory")                                                       \
+    X(CLOSED, OTHER, "the client was closed")                                                      \
+    X(PARTIAL, OTHER, "these servers are one partition of several; a scan needs the managers' addresses")
 
 enum client_reason {
-#define X(name, text) CLIENT_REASON_##name,
+#define X(name, number, text) CLIENT_REASON_##name,
     CLIENT_REASONS(X)
 #undef X
 };

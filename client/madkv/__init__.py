@@ -30,15 +30,15 @@ from ._lease import AsyncLease, Lease
 from ._library import version
 from ._lock import AsyncLock, Lock
 from ._mirror import Mirror
-from ._results import Action, Checked, End, Error, Event, Item, Kind, LeaseLost, LockLost, Outcome, Result
+from ._results import Action, Checked, End, Error, Event, Item, Kind, LeaseLost, LockLost, Outcome, Reason, Result
 from ._session import tell
 from ._transaction import AsyncTransaction, Transaction
 from ._watch import AsyncWatch, Watch
 
 __all__ = ["Action", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncTransaction", "AsyncWatch", "CALLS_MAX",
            "CHECK_MAX", "Check", "Checked", "Client", "End", "Error", "Event", "Item", "KEEP_TTL", "Kind", "LOCK_TTL",
-           "Lease", "LeaseLost", "Lock", "LockLost", "Mirror", "Outcome", "Result", "TRANSACTION_MAX", "Transaction",
-           "Watch", "tell", "version"]
+           "Lease", "LeaseLost", "Lock", "LockLost", "Mirror", "Outcome", "Reason", "Result", "TRANSACTION_MAX",
+           "Transaction", "Watch", "tell", "version"]
 
 # Tracebacks and pickles name the package, not its inner modules.
 for _name in __all__:

@@ -10,12 +10,11 @@ from ._arguments import (CALLS_MAX, CHECK_MAX, EVER, TRANSACTION_MAX, VALUE_BYTE
 from ._check import Check, in_queue_order
 from ._clock import end_after, now
 from ._range import Pair, Range
-from ._results import Action, Checked, End, Error, Invalid, Outcome, Result
+from ._results import Action, Checked, End, Error, Invalid, Outcome, Reason, Result
 from ._session import Request
 from ._transport import Transport
 
 _TRANSACTION_BYTES_MAX = VALUE_BYTES_MAX + 32 * 1024  # of its keys and values: WIRE_CHECK_BYTES_MAX
-_UNKNOWN_CALL = "does not know this call"  # in the reasons OLDER and REFUSED of client/core/core.h
 
 
 class Calls:
@@ -105,7 +104,7 @@ class Calls:
         try:
             return await self.check(check, is_optional=True)
         except Error as error:
-            if error.outcome == Outcome.FAILED and _UNKNOWN_CALL in str(error):
+            if error.outcome == Outcome.FAILED and error.reason == Reason.UNSUPPORTED:
                 return None
             raise
 
@@ -146,7 +145,7 @@ class Calls:
             if stored == 0:
                 raise
             raise Error(f"the first {stored} pairs are stored, and then: {error}", Outcome.UNKNOWN,
-                        error.timed_out) from error
+                        error.timed_out, error.reason) from error
 
     async def delete_prefix(self, prefix: bytes) -> int:
         deleted, rest = 0, Range(prefix=prefix, keys_only=True)
@@ -163,7 +162,8 @@ class Calls:
         except Error as error:
             if deleted == 0:
                 raise
-            raise Error(f"deleted {deleted} keys, and then: {error}", Outcome.UNKNOWN, error.timed_out) from error
+            raise Error(f"deleted {deleted} keys, and then: {error}", Outcome.UNKNOWN, error.timed_out,
+                        error.reason) from error
         return deleted
 
 

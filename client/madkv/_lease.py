@@ -116,7 +116,7 @@ class _LeaseState(Holder, Fence):
         if group.result is None:
             raise Error(NO_ANSWER, Outcome.UNKNOWN)
         if isinstance(group.result, Error):
-            raise Error(str(group.result), group.result.outcome, group.result.timed_out)
+            raise Error(str(group.result), group.result.outcome, group.result.timed_out, group.result.reason)
         if not group.result:
             raise _Alone()
 

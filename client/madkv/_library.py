@@ -167,7 +167,7 @@ def _load() -> ctypes.CDLL:
             ("more", ctypes.c_bool, [handle]),
             ("descriptor", ctypes.c_int, [handle]),
             ("problem", ctypes.c_char_p, [handle]),
-            ("timed_out", ctypes.c_bool, [handle]),
+            ("reason", ctypes.c_int, [handle]),
             ("clone", ctypes.c_int, [handle, pointer(RawOptions), pointer(handle)]),
             ("set_timeout", ctypes.c_int, [handle, ctypes.c_int64]),
             ("set_ordered", None, [handle, ctypes.c_bool]),

@@ -39,17 +39,30 @@ class Outcome(enum.IntEnum):
     IDLE = 7     # no call is in flight
 
 
-class Error(Exception):
-    """A call that did not end well. `outcome` says whether it may have taken effect, `timed_out` if it gave up."""
+class Reason(enum.IntEnum):
+    """Why a call did not end well: enum madkv_reason."""
 
-    def __init__(self, text: str, outcome: Outcome, timed_out: bool = False) -> None:
+    OTHER = 0
+    TIMEOUT = 1
+    NO_ROOM = 2      # a timeout, while the servers' disks were full
+    UNSUPPORTED = 3  # servers do not know the call, or cannot use it until all of them are up and upgraded
+    DENIED = 4       # the service refuses the client's key, or that key lacks the right
+    NO_MEMORY = 5    # the package raises MemoryError for it
+
+
+class Error(Exception):
+    """A call that did not end well. `outcome` says whether it may have taken effect, `timed_out` if it gave up, and
+    `reason` why."""
+
+    def __init__(self, text: str, outcome: Outcome, timed_out: bool = False, reason: Reason = Reason.OTHER) -> None:
         super().__init__(text)
         self.outcome = outcome
         self.timed_out = timed_out
+        self.reason = reason or (Reason.TIMEOUT if timed_out else Reason.OTHER)
 
     def __reduce__(self) -> tuple[Any, ...]:
         """So that a pool of processes can pass it on."""
-        return type(self), (str(self), self.outcome, self.timed_out)
+        return type(self), (str(self), self.outcome, self.timed_out), {"reason": self.reason}
 
 
 class LockLost(Error):

@@ -12,9 +12,9 @@ from ._clock import now
 from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawLeaseView, RawNotice,
                        RawOptions, RawResult, RawTxState)
 from ._range import Range
-from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Result
+from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Reason, Result
 
-_NO_MEMORY = "out of memory"  # begins the library's problem then
+_REASONS = {reason.value: reason for reason in Reason}  # a later library may have more
 
 
 def tell(line: str) -> None:
@@ -66,7 +66,7 @@ class Session:  # pylint: disable=too-many-instance-attributes
         outcome = (LIBRARY.madkv_open(options, self.handle, problem) if model is None else
                    LIBRARY.madkv_clone(model.handle, options, self.handle))
         if outcome == Outcome.FAILED:
-            raise MemoryError(_NO_MEMORY)
+            raise MemoryError("out of memory")
         if outcome != Outcome.OK:
             raise Invalid(bytes(problem.value or b"the client is closed").decode(errors="replace"), Outcome.INVALID)
         if model is None and settings.key_file is not None:
@@ -156,14 +156,15 @@ class Session:  # pylint: disable=too-many-instance-attributes
 
     def require_memory(self) -> None:
         """After a MemoryError the session can only be closed."""
-        if (problem := self._problem()).startswith(_NO_MEMORY):
-            raise MemoryError(problem)
+        if LIBRARY.madkv_reason(self.handle) == Reason.NO_MEMORY:
+            raise MemoryError(self._problem())
 
     def error(self, outcome: Outcome) -> Error:
         """Why the last call did not end well."""
         self.require_memory()
         kind = Invalid if outcome == Outcome.INVALID else Error
-        return kind(self._problem(), outcome, LIBRARY.madkv_timed_out(self.handle))
+        reason = _REASONS.get(LIBRARY.madkv_reason(self.handle), Reason.OTHER)
+        return kind(self._problem(), outcome, reason in (Reason.TIMEOUT, Reason.NO_ROOM), reason)
 
     def _problem(self) -> str:
         return str(LIBRARY.madkv_problem(self.handle).decode(errors="replace"))

@@ -342,6 +342,11 @@ def test_client_reads_its_key_once(place):
             for write in (lambda: reader.put("k", "v"), lambda: asyncio.run(later.put("k", "v"))):
                 with raises(madkv.Error, "may only read"):
                     write()
+            try:
+                reader.put_many({"k": "v"})
+            except madkv.Error as error:
+                reason = pickle.loads(pickle.dumps(error)).reason
+            assert reason == madkv.Reason.DENIED
         work()
         if os.fork() == 0:
             thread = threading.Thread(target=work)
