@@ -22,6 +22,7 @@ struct work {
     struct map_state state;         /* the managers' new state */
     enum rebuild_verdict verdict;   /* the verdict so far */
     char *problem;                  /* the text of the first refusal */
+    char *newer;                    /* as in struct rebuild_output */
 };
 
 /* Keeps the first problem, unless a later one is for good. */
@@ -171,8 +172,11 @@ static void check_knowledge(struct work *self, const struct rebuild_server *serv
         refuse(self, REBUILD_NOT_NOW, "%s still hears from a majority of the managers", name);
     if (number_of(server, "topology.orders") > shape->orders ||
         rebuilds > shape->managers.rebuilds ||
-        (access != UINT64_MAX && access > self->in->access->version))
+        (access != UINT64_MAX && access > self->in->access->version)) {
+        if (self->verdict == REBUILD_OK)
+            snprintf(self->newer, WIRE_NODE_TEXT_MAX, "%s", name);
         refuse(self, REBUILD_NOT_NOW, "%s knows more than this directory: take its own", name);
+    }
     if (wire_figure_says(server->figures, "move.phase", wire_move_phase_text(WIRE_PHASE_OFFERS)) ||
         wire_figure_says(server->figures, "move.phase", wire_move_phase_text(WIRE_PHASE_TAKES)) ||
         number_of(server, "kv.slots") != wire_slots_count(&slots))
@@ -302,7 +306,8 @@ static void encode(struct work *self, struct rebuild_output *out)
 
 enum rebuild_verdict rebuild(const struct rebuild_input *in, struct rebuild_output *out)
 {
-    struct work self = {.in = in, .map = &in->shape->map, .problem = out->problem};
+    struct work self = {
+        .in = in, .map = &in->shape->map, .problem = out->problem, .newer = out->newer};
     assert(in->managers->count % 2 == 1 && in->managers->count <= WIRE_REPLICA_COUNT_MAX);
     *out = (struct rebuild_output){0};
     check_shape(&self);

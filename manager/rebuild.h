@@ -41,6 +41,7 @@ struct rebuild_output {
     struct wire_writer command;          /* of OK: the command REBUILD; the caller frees it */
     struct wire_shape shape;             /* of OK: the managers' new shape; the caller frees it */
     char problem[REBUILD_PROBLEM_BYTES]; /* of the other verdicts: one line */
+    char newer[WIRE_NODE_TEXT_MAX]; /* of NOT_NOW: a server whose directory mends that; or "" */
 };
 
 enum rebuild_verdict rebuild(const struct rebuild_input *in, struct rebuild_output *out);

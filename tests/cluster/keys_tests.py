@@ -12,8 +12,8 @@ import shutil
 import unittest.mock
 
 import releases
-from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, in_own_network, require_ends_well,
-                     run)
+from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, in_own_network, nobody,
+                     require_ends_well, run)
 from library_tests import python
 from nodes import lose_disk
 from madkv_redis.resp import Speaker, madkv_redis
@@ -369,3 +369,14 @@ def test_chain_with_keys_loses_a_disk_and_returns(place):
         lose_disk(cluster, "s0.1")
         cluster.wait_healthy()
         require({node["keys"] for node in nodes_of(cluster)} == {"required"}, "a node has no keys")
+
+
+def test_refusals_that_a_script_can_mend_have_numbers(place):
+    directory, damaged = make_keys(place), place.path("damaged")
+    write(damaged, "no list\n")
+    said = keys("sync", directory, "--json", "--before", damaged).ended_with(EXIT_USAGE)
+    require(json.loads(said) == {"refusal": 2, "subject": damaged}, said)
+    keys("sync", directory, "--before", damaged).refused(EXIT_USAGE, damaged)
+    keys("list", directory, "--strict", "--manager_addrs", nobody()).refused(EXIT_FAILED, "managers")
+    said = keys("sync", directory, "--json", "--manager_addrs", nobody()).ended_with(EXIT_FAILED)
+    require(json.loads(said)["refusal"] == 1, said)

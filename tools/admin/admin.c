@@ -33,6 +33,19 @@ void admin_print_texts(const char *name, ...)
     admin_print_line(&out);
 }
 
+void admin_print_refusal(const struct admin *admin, enum admin_refusal refusal, const char *subject)
+{
+    struct wire_writer out = {0};
+    struct json json = {.out = &out};
+    if (!admin->json)
+        return;
+    json_open(&json, '{');
+    json_number_member(&json, "refusal", refusal);
+    json_text_member(&json, "subject", subject);
+    json_close(&json, '}');
+    admin_print_line(&out);
+}
+
 const char *admin_problem(const char *format, ...)
 {
     static char problem[PROBLEM_BYTES];

@@ -66,6 +66,12 @@ void admin_print_line(struct wire_writer *line);
  * name. A NULL text prints as null. */
 void admin_print_texts(const char *name, ...) __attribute__((sentinel));
 
+/* The refusals that a script can mend. tools/docs/errors.md has their numbers and subjects. */
+enum admin_refusal { ADMIN_MANAGERS_SILENT = 1, ADMIN_BAD_BEFORE, ADMIN_NEWER_SERVER };
+/* With --json, prints the refusal. The caller still says it in words. */
+void admin_print_refusal(const struct admin *admin, enum admin_refusal refusal,
+                         const char *subject);
+
 /* Formats a reason for a function that returns NULL or what went wrong. The next call overwrites
  * the text, so it must not be an argument of that call. */
 const char *admin_problem(const char *format, ...) __attribute__((format(printf, 1, 2)));

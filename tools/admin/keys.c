@@ -24,6 +24,7 @@ static const char *prefix; /* --prefix; NULL: not given */
 static bool replaces;      /* --replace_key */
 static bool is_edited;     /* --edited */
 static bool is_dry;        /* --dry_run */
+static bool is_strict;     /* --strict */
 static const char *before; /* --before; NULL: not given */
 
 static const struct wire_flag flags[] = {
@@ -42,6 +43,7 @@ static const struct wire_flag flags[] = {
      .help = "keys sync: DIR has all clients, whatever the cluster has",
      .on = &is_edited},
     {.name = "dry_run", .help = "keys sync: only print the changes", .on = &is_dry},
+    {.name = "strict", .help = "keys list: fail unless the managers answer", .on = &is_strict},
     {.name = "before",
      .argument = "FILE",
      .help = "keys sync: the file `clients` that the nodes have now",
@@ -486,7 +488,10 @@ static int run_list(struct ring *self, char **arguments)
     struct json json = {.out = &text};
     (void)arguments;
     ring_load(self);
-    const char *problem = self->admin->managers.count == 0 ? NULL : ring_consult(self, false);
+    const bool asks = self->admin->managers.count > 0 || is_strict;
+    const char *problem = asks ? ring_consult(self, false) : NULL;
+    if (problem != NULL && is_strict)
+        wire_say_die(WIRE_EXIT_FAILED, "%s", problem);
     const struct wire_list *shown = self->is_logged ? &self->in_force : &self->own;
     if (problem != NULL)
         wire_warn("this is the directory's list, which may not be the cluster's: %s", problem);
@@ -551,6 +556,7 @@ static int run(const struct admin *admin, int count, char **arguments)
         require_action(admin, arguments[0], "sync", "dry_run", is_dry);
         require_action(admin, arguments[0], "sync", "before", before != NULL);
         require_action(admin, arguments[0], "sync", "edited", is_edited);
+        require_action(admin, arguments[0], "list", "strict", is_strict);
         key_files_forbid_dumps();
         int status = actions[i].run(&ring, arguments + 2);
         wire_keys_free(&ring.cluster);

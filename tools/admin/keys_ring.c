@@ -72,10 +72,11 @@ static struct wire_list read_list(struct ring *self, const char *path)
 {
     struct wire_writer text = {0};
     struct wire_list list = {0};
-    require(self,
-            key_files_read_text(path, &text, self->problem) &&
-                key_files_parse_list(path, wire_writer_span(&text), &list, self->problem),
-            WIRE_EXIT_USAGE);
+    const bool is_list = key_files_read_text(path, &text, self->problem) &&
+                         key_files_parse_list(path, wire_writer_span(&text), &list, self->problem);
+    if (!is_list && path == self->before)
+        admin_print_refusal(self->admin, ADMIN_BAD_BEFORE, path);
+    require(self, is_list, WIRE_EXIT_USAGE);
     wire_writer_free(&text);
     return list;
 }
@@ -216,11 +217,13 @@ const char *ring_consult(struct ring *self, bool needs_answer)
     const char *problem = "the managers are not given";
     if (self->admin->managers.count > 0)
         problem = keys_log_read(&self->log, needs_answer ? ADMIN_MANAGERS_MS : GLANCE_MS);
-    if (problem != NULL && problem != admin_unknown_call && needs_answer)
+    if (problem != NULL && problem != admin_unknown_call && needs_answer) {
+        admin_print_refusal(self->admin, ADMIN_MANAGERS_SILENT, problem);
         wire_say_die(WIRE_EXIT_FAILED,
                      "%s; nothing was changed. To do without the managers, leave out "
                      "--manager_addrs and MADKV_MANAGER_ADDRS, and copy %s/clients to the nodes",
                      problem, self->directory);
+    }
     if (self->log.access.version > 0) {
         self->in_force = wire_access_clients(&self->log.access);
     } else {

@@ -9,8 +9,8 @@ import sys
 import tempfile
 
 import agent
+import programs
 from facts import Failure
-from lab import cluster as lab
 
 EXIT_COPY_NEEDED = 5   # of `keys sync`: a node follows only its file
 MANAGERS_FILE = "managers"   # in a directory of keys: where the managers of its cluster were last
@@ -20,8 +20,12 @@ class ManagersSilent(Failure):
     """The managers did not answer, or did not take the directory's cluster.key."""
 
 
+class BadList(Failure):
+    """The hosts' file `clients` is no list of clients."""
+
+
 def _run_keys(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
+    return subprocess.run([programs.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, env={**os.environ, "MADKV_MANAGER_ADDRS": ""})
 
 
@@ -30,8 +34,10 @@ def admin_keys(*words: str, also_good: int = 0) -> str:
     done = _run_keys(*words)
     lines = [line.partition(": ")[2] for line in done.stderr.strip().splitlines()]
     if done.returncode not in (0, also_good):
-        reason, is_silent, _ = "; ".join(lines).partition("; nothing was changed. To do without the managers")
-        raise ManagersSilent(reason) if is_silent else Failure(reason)
+        refusal, subject = programs.refusal_in(done.stdout)
+        if refusal == programs.Refusal.MANAGERS_SILENT:
+            raise ManagersSilent(subject)
+        raise (BadList if refusal == programs.Refusal.BAD_BEFORE else Failure)("; ".join(lines))
     for line in lines:
         if "--dry_run" not in words and not line.endswith("/clients to the nodes"):   # the caller copies that file
             print(f"warning: {line}", file=sys.stderr)
@@ -76,8 +82,7 @@ def living_managers(directory: str, candidates: list[str]) -> str:
     """Returns the addresses of managers that answer to the directory's cluster.key, or ""."""
     noted = agent.read(os.path.join(directory, MANAGERS_FILE)).strip()
     for manager_addrs in dict.fromkeys(filter(None, [noted, *candidates])):
-        done = _run_keys("list", directory, "--manager_addrs", manager_addrs)
-        if done.returncode == 0 and "may not be the cluster's" not in done.stderr:
+        if _run_keys("list", directory, "--strict", "--manager_addrs", manager_addrs).returncode == 0:
             return manager_addrs
     return ""
 
@@ -96,9 +101,7 @@ def sync(directory: str, manager_addrs: str, before: str, *more: str) -> str:
         flags = ["--before", file.name] * bool(before) + ["--manager_addrs", manager_addrs] * bool(manager_addrs)
         try:
             said = json.loads(admin_keys("sync", directory, "--json", *flags, *more, also_good=EXIT_COPY_NEEDED))
-        except Failure as failure:
-            if file.name not in str(failure):
-                raise
+        except BadList:
             return sync(directory, manager_addrs, "", *more)   # no node follows a damaged list
     parts = [", ".join(said["cluster"])]
     if said["directory"]:

@@ -6,13 +6,12 @@ none, and count as the cluster's own.
 
 import collections
 import os
-import re
 import subprocess
 import tempfile
 
 import agent
+import programs
 from facts import Failure
-from lab import cluster as lab
 from layout import Places, seat_words
 from survey import Json, ask
 
@@ -41,7 +40,8 @@ class Disks:
             if text not in self._decoded:
                 with tempfile.TemporaryDirectory() as directory:
                     agent.replace(os.path.join(directory, "topology"), text)
-                    self._decoded[text] = ask([lab.program_path("madkv-admin"), "topology", directory, "--json"]) or {}
+                    admin = programs.program_path("madkv-admin")
+                    self._decoded[text] = ask([admin, "topology", directory, "--json"]) or {}
         self._topologies[login] = {name: self._decoded[text] for text, names in files for name in names
                                    if self._decoded[text]}
 
@@ -67,12 +67,12 @@ def rebuild(stored: dict[str, str], managers: Places, lost: str) -> dict[str, st
         for name, text in stored.items():
             agent.replace(os.path.join(old, name), text)
         new = os.path.join(old, "new")
-        done = subprocess.run([lab.program_path("madkv-admin"), "rebuild", old, new, *seat_words(managers),
-                               *(["--lost", lost] if lost else [])],
+        done = subprocess.run([programs.program_path("madkv-admin"), "rebuild", "--json", old, new,
+                               *seat_words(managers), *(["--lost", lost] if lost else [])],
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             said = done.stderr.strip().splitlines() or [f": madkv-admin ended with {done.returncode}"]
             problem = f"{said[-1].partition(': ')[2]}; the managers' directories are untouched"
-            newer = re.search(r"(\S+) knows more than this directory", problem)
-            raise Outdated(problem, newer[1]) if newer else Failure(problem)
+            refusal, server = programs.refusal_in(done.stdout)
+            raise Outdated(problem, server) if refusal == programs.Refusal.NEWER_SERVER else Failure(problem)
         return {name: agent.read(os.path.join(new, name)) for name in os.listdir(new)}

@@ -2,14 +2,15 @@
 
 import collections
 import dataclasses
+import json
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 
 import planner
+import programs
 from facts import WAITS, Failure, Goal, Kind, Step, View
-from lab import cluster as lab
 from layout import Setup, group_of, in_order, managers_of, seat_words, servers_of
 from state_file import State
 from survey import Site, Survey, admin_command
@@ -276,13 +277,13 @@ class Driver:
             self.report(line)
 
     def _order(self, *words: str) -> str:
-        done = subprocess.run(admin_command(self.survey.manager_addrs, *words), stdin=subprocess.DEVNULL,
+        done = subprocess.run(admin_command(self.survey.manager_addrs, *words, "--json"), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False)
         if done.returncode != 0:
             return (done.stderr.strip().splitlines() or [f"madkv-admin ended with {done.returncode}"])[-1]
-        for line in done.stdout.splitlines():
-            if line.startswith(("Older clients", "In the last hour")):   # what the change costs programs
-                print(line, flush=True)
+        for said in map(json.loads, done.stdout.splitlines()):
+            if said.get("step") == "note":   # what the change costs programs
+                print(said["text"], flush=True)
         return ""
 
     def _confirm_retired(self, step: Step, view: View) -> str:
@@ -300,7 +301,7 @@ class Driver:
         """madkv-admin shows the progress. It would wait for ever for a server that has ended or is cut off, so
         the hosts and the nodes are watched meanwhile."""
         sys.stdout.flush()
-        command = lab.with_parent(admin_command(self.survey.manager_addrs, what, str(number)))
+        command = programs.with_parent(admin_command(self.survey.manager_addrs, what, str(number)))
         with subprocess.Popen(command, stdin=subprocess.DEVNULL) as watcher:
             try:
                 looks, began = 0, time.monotonic()
@@ -320,7 +321,7 @@ class Driver:
             finally:
                 watcher.kill()
         if watcher.returncode != 0:
-            return f"`madkv-admin {what} {number}` ended with {lab.describe_status(watcher.returncode)}"
+            return f"`madkv-admin {what} {number}` ended with {programs.describe_status(watcher.returncode)}"
         self.followed.add(what)
         return ""
 

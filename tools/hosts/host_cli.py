@@ -5,9 +5,10 @@ import os
 import sys
 
 import firewall
+import programs
 from facts import Failure
 from hosts import Hosts, HostsError, Usage, command_text
-from lab import cluster as lab
+from layout import PROTOCOLS
 
 EXIT_USAGE, EXIT_INTERRUPTED = 2, 130
 
@@ -58,7 +59,7 @@ def parse(command: str, given: list[str]) -> tuple[list[str], set[str]]:
         raise Usage("flags are --found and --rebuild; expected one of them")
     if command == "plan":
         check_plan(words[1:])
-    if os.environ.get("MADKV_PROTOCOL", "") not in ("", *lab.PROTOCOLS) and command in (
+    if os.environ.get("MADKV_PROTOCOL", "") not in ("", *PROTOCOLS) and command in (
             "apply", "plan", "start", "restart"):
         raise Usage(f"MADKV_PROTOCOL is '{os.environ['MADKV_PROTOCOL']}'; expected multipaxos, chain, raft or quepaxa")
     return words, set(flags)
@@ -66,7 +67,7 @@ def parse(command: str, given: list[str]) -> tuple[list[str], set[str]]:
 
 def main(command: str, given: list[str]) -> int:
     """Runs one of COMMANDS, and returns its exit status."""
-    name, status = command if lab.IS_INSTALLED else f"cluster::{command}", 1
+    name, status = command if programs.IS_INSTALLED else f"cluster::{command}", 1
     os.environ.pop("MADKV_CLUSTER", None)  # the hosts file and its state say which cluster is meant
     try:
         words, flags = parse(command, given)
@@ -81,7 +82,7 @@ def main(command: str, given: list[str]) -> int:
         status = EXIT_USAGE
     except HostsError as error:
         text, status = str(error), EXIT_USAGE
-    except (Failure, lab.ClusterError, OSError) as error:
+    except (Failure, programs.ClusterError, OSError) as error:
         text = str(error)
     except KeyboardInterrupt:
         text, status = "interrupted; repeat the command to go on", EXIT_INTERRUPTED

@@ -16,10 +16,10 @@ import firewall
 import forecast
 import planner
 from credentials import ManagersSilent, texts_of
+import programs
 from driver import FOLLOWS, Driver, Ended
 from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step, View
 from hosts import Hosts, Usage, command_text
-from lab import cluster as lab
 from layout import Places, Setup, addresses, group_of, in_order, managers_of, servers_of, size_text
 from lease import Lease
 from ssh_site import Purpose, SshSite, lines_of, printable
@@ -98,7 +98,7 @@ def first_view(driver: Driver, consequence: str) -> View:
 def client_text(view: View) -> str:
     managers = addresses(view.places, managers_of(view.places))
     key = f" --key_file {shlex.quote(os.environ['MADKV_KEY_FILE'])}" if "MADKV_KEY_FILE" in os.environ else ""
-    return f"{'madkv-client --manager_addrs' if lab.IS_INSTALLED else 'just p3::client'} {managers}{key}"
+    return f"{'madkv-client --manager_addrs' if programs.IS_INSTALLED else 'just p3::client'} {managers}{key}"
 
 
 # --- apply ----------------------------------------------------------------------------------------
@@ -448,7 +448,7 @@ def command_status(call: Call) -> int:
     if not survey.picture:
         say("NOT HEALTHY: no node runs")
         return EXIT_UNHEALTHY
-    done = subprocess.run(lab.monitor_command(survey.manager_addrs, "--once", "--server_addrs",
+    done = subprocess.run(programs.monitor_command(survey.manager_addrs, "--once", "--server_addrs",
                                               addresses(view.places, servers_of(view.places))),
                           check=False, stdin=subprocess.DEVNULL)
     if done.returncode == 0 and view.cluster is None:

@@ -10,15 +10,16 @@ import os
 import re
 import typing
 
-from lab import cluster
-from layout import MANAGERS, Founding, Place, Places, group_of, in_order, managers_of, replica_of, servers_of, size_of
+import programs
+from layout import (MANAGERS, MULTIPAXOS, PROTOCOLS, Founding, Place, Places, group_of, in_order, managers_of,
+                    replica_of, servers_of, size_of)
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
 TREE, SYSTEMD = "tree", "systemd"
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")   # WIRE_RELEASES of wire/log/feature.h
 # The words that each setting takes; none: any value.
-SETTINGS = {"tree": (), "data": (), "far_ms": (), "keys": (), "run": (TREE, SYSTEMD), "protocol": cluster.PROTOCOLS,
+SETTINGS = {"tree": (), "data": (), "far_ms": (), "keys": (), "run": (TREE, SYSTEMD), "protocol": PROTOCOLS,
             "key_tags": ("on", "off"), "founded": (), "compatible_with": RELEASES}
 INHERITED = ("tree", "data", "run")   # from the file that `founded` names
 FAR_MS_MAX = 300      # as the programs take it
@@ -47,7 +48,7 @@ class Usage(Exception):
 
 def command_text(command: str) -> str:
     """A command as the operator types it."""
-    return f"madkv-cluster {command}" if cluster.IS_INSTALLED else f"just cluster::{command}"
+    return f"madkv-cluster {command}" if programs.IS_INSTALLED else f"just cluster::{command}"
 
 
 def decode(saved: bytes) -> str:
@@ -188,7 +189,7 @@ class Hosts:
     def _check_addresses(self, places: Places) -> None:
         """By the programs' own parser, all in one go."""
         asked = [(name, address) for name, place in places.items() for address in (place.address, place.peer_address)]
-        for (name, address), problem in zip(asked, cluster.address_problems([address for _, address in asked])):
+        for (name, address), problem in zip(asked, programs.address_problems([address for _, address in asked])):
             if problem:
                 raise self._fail(self.nodes[name].line, f"address of {name} is {address!a}; expected {problem}")
 
@@ -242,7 +243,7 @@ class Hosts:
 
     def founding(self, places: Places, protocol: str | None) -> Founding:
         """The flags of the founding, as far as the file tells."""
-        return Founding.from_places(self.founded.places({}) if self.founded else places, protocol or cluster.MULTIPAXOS,
+        return Founding.from_places(self.founded.places({}) if self.founded else places, protocol or MULTIPAXOS,
                            self.settings.get("key_tags") == "on")
 
     @property
@@ -259,7 +260,7 @@ class Hosts:
 
     @property
     def tree(self) -> str:
-        return self.settings.get("tree", str(cluster.ROOT))
+        return self.settings.get("tree", programs.ROOT)
 
     @property
     def data(self) -> str:
@@ -270,7 +271,7 @@ class Hosts:
     @property
     def run(self) -> str:
         """Who starts the nodes. The packages use systemd, unless the file names a tree."""
-        return self.settings.get("run", SYSTEMD if cluster.IS_INSTALLED and "tree" not in self.settings else TREE)
+        return self.settings.get("run", SYSTEMD if programs.IS_INSTALLED and "tree" not in self.settings else TREE)
 
     def check_run(self) -> None:
         for name in ("tree", "data"):

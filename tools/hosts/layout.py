@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterable
 
 MANAGERS = "m"
-MULTIPAXOS, CHAIN = "multipaxos", "chain"
+PROTOCOLS = MULTIPAXOS, CHAIN, RAFT, QUEPAXA = "multipaxos", "chain", "raft", "quepaxa"
 
 
 def group_of(name: str) -> str:

@@ -6,8 +6,8 @@ import subprocess
 import typing
 from typing import Any
 
+import programs
 from facts import Cluster, Failure, Goal, Machine, Presence, Step, View
-from lab import cluster as lab
 from layout import (MANAGERS, Founding, Place, Places, Setup, addresses, group_of, host_of, in_order, managers_of,
                     replica_of, servers_of, split_address)
 from state_file import State
@@ -45,17 +45,17 @@ class Site(typing.Protocol):
 
 
 def admin_command(manager_addrs: str, *words: str) -> list[str]:
-    return [lab.program_path("madkv-admin"), *words, "--manager_addrs", manager_addrs]
+    return [programs.program_path("madkv-admin"), *words, "--manager_addrs", manager_addrs]
 
 
 def ask(command: list[str]) -> Json | None:
     """Returns the line of JSON that a program prints, or None if it prints none in time."""
     try:
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
-                              timeout=2 * lab.STATUS_TIMEOUT_S)
+                              timeout=2 * programs.STATUS_TIMEOUT_S)
     except subprocess.TimeoutExpired:
         return None
-    if done.returncode == lab.EXIT_USAGE:   # such as a key file that others may read
+    if done.returncode == programs.EXIT_USAGE:   # such as a key file that others may read
         raise Failure(done.stderr.strip().partition(": ")[2])
     return dict(json.loads(done.stdout)) if done.stdout.endswith("}\n") else None
 
@@ -170,7 +170,7 @@ class Survey:
         return picture
 
     def _monitor(self, places: Places) -> Json:
-        return ask(lab.monitor_command(self.manager_addrs, "--json", "--server_addrs",
+        return ask(programs.monitor_command(self.manager_addrs, "--json", "--server_addrs",
                                        addresses(places, servers_of(places)))) or {}
 
     # -- the places
@@ -229,7 +229,7 @@ class Survey:
 
 
 def nodes_in(picture: Json) -> dict[str, Json]:
-    return dict(lab.nodes_in(picture)) if picture else {}
+    return dict(programs.nodes_in(picture)) if picture else {}
 
 
 def peer_addresses(picture: Json) -> dict[str, str]:

@@ -3,8 +3,7 @@
 It imports nothing from tests/. A program in tools/ finds it by itself; any other puts tools/ on its path.
 
     A cluster
-        cluster       real processes on this machine, their clients and STATUS. `madkv-cluster` is installed with only
-                      this module of the lab, so it imports no other
+        cluster       real processes on this machine, their clients and STATUS.
         network       an address for each node, with links that can be cut or slowed
         disks         disks that fail, stall, and lose what was not synced
         slowness      processes that pause in a rhythm, and links with a delay

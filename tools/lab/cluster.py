@@ -10,17 +10,16 @@
 Nodes are named as everywhere: `m.<replica>` and `s<partition>.<replica>`; groups `m`, `s0`, ...
 Nothing outlives the process that made a Cluster, even if it is killed: each child asks the kernel
 to be killed with it. Nothing here sleeps in the hope that a node is ready by then; what waits,
-polls STATUS (through madkv-monitor) against a deadline. Standard library only.
+polls STATUS (through madkv-monitor) against a deadline. The lab also takes the names of
+tools/hosts/programs.py and loopback.py from here.
 
 `MADKV_BUILD` names the build directory whose programs are run (rel), `MADKV_KEEP=1` keeps the
 temporary directory with data and logs, `MADKV_PROTOCOL` picks the servers' protocol where the caller
 does not.
 """
 
-import concurrent.futures
 import contextlib
 import itertools
-import json
 import os
 import select
 import shutil
@@ -31,40 +30,23 @@ import sys
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-# `meson install` puts this file into PREFIX/share/madkv/lab, without the tree.
-IS_INSTALLED = not os.path.isfile(os.path.join(ROOT, "meson.build"))
-HOST = "127.0.0.1"
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "hosts"))
+from layout import CHAIN, MULTIPAXOS, PROTOCOLS, QUEPAXA, RAFT
+from loopback import HOST, Topology, free_ports, protocol_of_environment
+from programs import (EXIT_IDENTITY, EXIT_PORT_IN_USE, EXIT_USAGE, LOG_TAIL_LINES, POLL_INTERVAL_S, PORT_TRIES_MAX, ROOT,
+                      START_TIMEOUT_S, ClusterError, NodeExited, address_problems, build_directory,
+                      describe_status, monitor_command, nodes_in, program_path, read_status, start_with_parent,
+                      with_parent)
 
-# The programs' fixed exit statuses (their --help lists them).
-EXIT_USAGE = 2
-EXIT_IDENTITY = 3
-EXIT_PORT_IN_USE = 4
+__all__ = ["CHAIN", "ClusterError", "EXIT_IDENTITY", "EXIT_PORT_IN_USE", "EXIT_USAGE", "HOST", "LOG_TAIL_LINES",
+           "MULTIPAXOS", "NodeExited", "POLL_INTERVAL_S", "PORT_TRIES_MAX", "PROTOCOLS", "QUEPAXA", "RAFT", "ROOT",
+           "START_TIMEOUT_S", "Topology", "address_problems", "build_directory", "describe_status", "free_ports",
+           "monitor_command", "nodes_in", "program_path", "protocol_of_environment", "read_status", "start_with_parent",
+           "with_parent"]
 
-START_TIMEOUT_S = 60.0    # a slow two-core machine under sanitizers
 STOP_TIMEOUT_S = 10.0     # from SIGTERM to SIGKILL
-STATUS_TIMEOUT_S = 15.0   # for one run of madkv-monitor, which has shorter limits of its own
-POLL_INTERVAL_S = 0.05
-PORT_TRIES_MAX = 5
-
-PROTOCOLS = MULTIPAXOS, CHAIN, RAFT, QUEPAXA = "multipaxos", "chain", "raft", "quepaxa"
-LOG_TAIL_LINES = 15
 # One of each thread that every node has, and that answers STATUS unless it is busy.
 THREAD_FIGURES = ("proposer.state", "acceptor.chosen_slot", "applier.applied_slot")
-
-
-class ClusterError(Exception):
-    """Something about the cluster is not as it has to be; the text says what."""
-
-
-class NodeExited(ClusterError):
-    """A node ended by itself. `name` and `status` say which and how."""
-
-    def __init__(self, name, status, log_tail):
-        super().__init__(f"{name} ended by itself with {describe_status(status)}; its log ends:\n"
-                         f"{log_tail}")
-        self.name = name
-        self.status = status
 
 
 class GroupUnseen(ClusterError):
@@ -79,53 +61,6 @@ class ClientGone(ClusterError):
     """The client program ended, or closed its output, in the middle of a call."""
 
 
-def describe_status(status):
-    """Words for a wait status as subprocess gives it (negative: a signal)."""
-    if status is None:
-        return "no exit status"
-    if status < 0:
-        with contextlib.suppress(ValueError):
-            return signal.Signals(-status).name
-    return f"exit status {status}"
-
-
-def build_directory(build=None):
-    """`.build/<build>`; without `build`, the one that MADKV_BUILD names."""
-    return os.path.join(ROOT, ".build", build or os.environ.get("MADKV_BUILD") or "rel")
-
-
-def program_path(name, build=None):
-    """Path of program `name` in build directory `.build/<build>`, or where it was installed with this file."""
-    if IS_INSTALLED:
-        own = os.pathsep.join(os.path.join(os.path.dirname(ROOT), folder) for folder in ("bin", "libexec/madkv"))
-        path = shutil.which(name, path=own) or shutil.which(name)
-        if path is None:
-            raise ClusterError(f"no {name} on PATH: install it")
-        return path
-    build = build or os.environ.get("MADKV_BUILD") or "rel"
-    for folder in ("", "manager", "server", "client", "tools", "tools/admin", "tools/monitor", "tools/bench",
-                   "tools/inspect", "tools/check", "tools/rivals", "tools/hosts", "client/redis", "client/http"):
-        path = os.path.join(build_directory(build), folder, name)
-        if os.path.isfile(path) and os.access(path, os.X_OK):
-            return path
-    raise ClusterError(f"no {name} under .build/{build}: run tools/build {build}")
-
-
-def address_problems(addresses):
-    """For each address what the programs expect instead, or "" if they take it."""
-    done = subprocess.run([program_path("madkv-addresses"), "--", *addresses], check=False,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
-    problems = done.stdout.splitlines()
-    if len(problems) != len(addresses):
-        raise ClusterError(f"madkv-addresses ended with {describe_status(done.returncode)}")
-    return problems
-
-
-def protocol_of_environment():
-    """What MADKV_PROTOCOL says of the servers' protocol."""
-    return os.environ.get("MADKV_PROTOCOL") or MULTIPAXOS
-
-
 def socket_flags(name):
     """A node's flags for what MADKV_PEER_SOCKETS says: libzmq, builtin, or mixed: libzmq for each second replica."""
     kind = os.environ.get("MADKV_PEER_SOCKETS")
@@ -134,129 +69,10 @@ def socket_flags(name):
     return ["--peer_sockets", kind] if kind else []
 
 
-def free_ports(count):
-    """`count` distinct free loopback ports, chosen by the kernel.
-
-    All are held until the last one is chosen. Any can still be taken by somebody else before a
-    node binds it: the caller has to expect EXIT_PORT_IN_USE and try others.
-    """
-    with contextlib.ExitStack() as held:
-        ports = []
-        for _ in range(count):
-            holder = held.enter_context(socket.socket(socket.AF_INET, socket.SOCK_STREAM))
-            holder.bind((HOST, 0))
-            ports.append(holder.getsockname()[1])
-        return ports
-
-
-class Topology:
-    """Who is in a cluster and where each listens; turns that into the programs' flags."""
-
-    def __init__(self, managers, partitions, rf, ports=None, hosts=None, protocol=None):
-        """`ports`: {node: [port for clients, port for peers]}; chosen freely if left out.
-
-        `protocol`: the servers'; else what MADKV_PROTOCOL says.
-
-        `hosts`: {node: address} of nodes that have one of their own (tools/lab/network.py); the others
-        are on loopback.
-        """
-        self.managers = managers
-        self.partitions = partitions
-        self.rf = rf
-        self.protocol = protocol or protocol_of_environment()
-        self.names = [f"m.{replica}" for replica in range(managers)]
-        self.names += [f"s{partition}.{replica}"
-                       for partition in range(partitions) for replica in range(rf)]
-        self.hosts = hosts or {}
-        self._founders = None
-        self.ports = ports if ports is not None else self.choose_ports()
-
-    def choose_ports(self):
-        """Fresh free ports for every node: where all have addresses of their own, any will do."""
-        ports = free_ports(2 * len(self.names))
-        return {name: [ports[2 * i], ports[2 * i + 1]] for i, name in enumerate(self.names)}
-
-    def address(self, name):
-        """Where `name` listens for clients."""
-        return f"{self.hosts.get(name, HOST)}:{self.ports[name][0]}"
-
-    def p2p_address(self, name):
-        """Where `name` listens for its peers."""
-        return f"{self.hosts.get(name, HOST)}:{self.ports[name][1]}"
-
-    def group(self, group):
-        """Names of the replicas of `group`, in replica order."""
-        return [name for name in self.names if name.split(".")[0] == group]
-
-    @property
-    def groups(self):
-        """Names of all groups, the managers' first."""
-        return ["m"] + [f"s{partition}" for partition in range(self.partitions)]
-
-    @property
-    def manager_addrs(self):
-        """The list that clients are given."""
-        return ",".join(self.address(name) for name in self.group("m"))
-
-    @property
-    def server_addrs(self):
-        """The servers that the cluster was founded with, by partition first, then replica."""
-        return self._founders or ",".join(self.address(name) for name in self.names if name[0] == "s")
-
-    def keep_founders(self):
-        """Before servers come or go: the managers' flags stay as they are."""
-        self._founders = self.server_addrs
-
-    def program(self, name):
-        """The program that node `name` runs."""
-        return "madkv-manager" if name[0] == "m" else "madkv-server"
-
-    def flags(self, name, backer_path):
-        """Flags of node `name` with storage under `backer_path`."""
-        group, replica = name.split(".")
-        peers = [self.p2p_address(peer) for peer in self.group(group) if peer != name]
-        flags = ["--replica_id", replica, "--p2p_listen", self.p2p_address(name),
-                 "--peer_addrs", ",".join(peers) or "none", "--backer_path", backer_path]
-        if group == "m":
-            flags += ["--man_listen", self.address(name),
-                      "--server_rf", str(self.rf), "--server_addrs", self.server_addrs]
-        else:
-            flags += ["--partition_id", group[1:], "--api_listen", self.address(name),
-                      "--manager_addrs", self.manager_addrs]
-        if self.protocol != MULTIPAXOS:
-            flags += ["--protocol", self.protocol]
-        return flags
-
-
 def alone_command(address, backer_path="none", build=None):
     """Command of a whole service in one process: a server without managers."""
     return [program_path("madkv-server", build), "--manager_addrs", "none", "--api_listen", address,
             "--backer_path", backer_path]
-
-
-def monitor_command(addrs, *flags, build=None, flag="--manager_addrs"):
-    """Command that shows a cluster; flags such as --once or --json say how."""
-    return [program_path("madkv-monitor", build), flag, addrs, *flags]
-
-
-def read_status(addrs, build=None, flags=(), *, flag="--manager_addrs"):
-    """The cluster's STATUS as madkv-monitor --json gives it, or None if it gives none."""
-    monitor = start_with_parent(
-        monitor_command(addrs, "--json", *flags, build=build, flag=flag), stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True)
-    try:
-        output, _ = monitor.communicate(timeout=STATUS_TIMEOUT_S)
-        return json.loads(output.decode().strip().splitlines()[-1])
-    except (subprocess.TimeoutExpired, ValueError, IndexError):
-        return None
-    finally:
-        monitor.kill()
-        monitor.communicate()
-
-
-def nodes_in(status):
-    """{name: what a STATUS picture says of that node}."""
-    return {replica["node"]: replica for group in status["groups"] for replica in group["replicas"]}
 
 
 def is_complete(node):
@@ -273,21 +89,6 @@ def pause_child(pid):
     """SIGSTOP to a child of this process. Returns once all its threads have stopped: until then they may answer."""
     os.kill(pid, signal.SIGSTOP)
     os.waitid(os.P_PID, pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
-
-
-def with_parent(command):
-    """`command`, SIGKILLed by the kernel when the thread that started it ends."""
-    return ["setpriv", "--pdeathsig", "KILL", "--", *command]
-
-
-# The kernel watches the *thread* that started a child, not its process. So that no child dies with
-# some short-lived thread of a test, one thread that lives as long as this process starts them all.
-_spawner = concurrent.futures.ThreadPoolExecutor(max_workers=1, thread_name_prefix="spawner")
-
-
-def start_with_parent(command, **options):
-    """subprocess.Popen of a command that does not outlive this process."""
-    return _spawner.submit(lambda: subprocess.Popen(with_parent(command), **options)).result()
 
 
 class Client:

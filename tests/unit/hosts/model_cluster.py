@@ -10,7 +10,7 @@ import random
 import sys
 
 TOOLS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools")
-sys.path[:0] = [os.path.join(TOOLS, "hosts"), TOOLS]
+sys.path.insert(0, os.path.join(TOOLS, "hosts"))
 # pylint: disable=wrong-import-position, too-many-instance-attributes
 import planner
 from facts import NONE, Cluster, Goal, Keys, Kind, Machine, Presence, Step, View

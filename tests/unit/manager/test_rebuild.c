@@ -135,6 +135,17 @@ TEST(test_any_sign_of_a_change_or_of_living_managers_is_a_refusal)
     ck_assert_int_eq(decide(0), REBUILD_UNSAFE);
 }
 
+TEST(test_refusal_names_the_server_whose_directory_would_mend_it)
+{
+    begin(WIRE_PROTOCOL_MULTIPAXOS);
+    wire_figure_number(&figures[4], "topology.orders", 1);
+    ck_assert_int_eq(decide(0), REBUILD_NOT_NOW);
+    ck_assert_str_eq(out.newer, "s1.1");
+    wire_figure_number(&figures[4], "topology.managers_reachable", 1);
+    ck_assert_int_eq(decide(0), REBUILD_NOT_NOW);
+    ck_assert_str_eq(out.newer, "");
+}
+
 TEST(test_chain_is_rebuilt_only_if_all_its_replicas_still_know_it)
 {
     begin(WIRE_PROTOCOL_CHAIN);

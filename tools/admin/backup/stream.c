@@ -43,7 +43,8 @@ static void ask(struct stream *self, wire_time now)
     struct wire_message m = {
         .type = WIRE_MESSAGE_SNAPSHOT_ASK,
         .sender = {.role = WIRE_ROLE_CLIENT, .cluster = self->at.cluster, .group = self->at.group},
-        .snapshot_ask = {.peer = self->giver, .from = self->at.snapshot, .reader = WIRE_READER_BACKUP}};
+        .snapshot_ask = {
+            .peer = self->giver, .from = self->at.snapshot, .reader = WIRE_READER_BACKUP}};
     smr_receiver_ask(&self->at, wanted_image(self), &m);
     if (self->start != NULL && self->state == STREAM_IMAGE) {
         buf_unref(&m.payload);

@@ -129,6 +129,8 @@ static const char *gather_state(const struct admin *admin, const struct stored *
         return "a majority of them answers, so none is needed; `madkv-admin replace` moves one";
     if (verdict == REBUILD_OK)
         return NULL;
+    if (verdict == REBUILD_NOT_NOW && out->newer[0] != '\0')
+        admin_print_refusal(admin, ADMIN_NEWER_SERVER, out->newer);
     return admin_problem("%s; %s", out->problem,
                          verdict == REBUILD_UNSAFE
                              ? "that would be unsafe, so use `madkv-admin salvage`"
