@@ -384,7 +384,7 @@ static struct smr_traits kv_describe(struct span body)
     size_t copies = has_check ? kv_copy_count(&check) : 0;
     return (struct smr_traits){.kind = operations[call.op].kind,
                                .operation = call.op == WIRE_KV_READ ? WIRE_KV_LOOK : call.op,
-                               .right = wire_right_of_kv(body),
+                               .right = wire_right_of_kv(call.op),
                                .needs = call.needs & ~(uint64_t)WIRE_FEATURE_HOT_KEYS,
                                .is_optional = call.is_optional,
                                .subject = subject_of(&call),

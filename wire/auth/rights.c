@@ -60,14 +60,14 @@ enum wire_right wire_right_of_kind(enum wire_call_kind kind)
     return WIRE_RIGHT_NODE;
 }
 
-enum wire_right wire_right_of_kv(struct span body)
+enum wire_right wire_right_of_kv(unsigned op)
 {
     static const enum wire_right rights[WIRE_KV_OPS] = {
 #define X(NAME, name, kind, right, ...) WIRE_RIGHT_##right,
         WIRE_KV_OPERATIONS(X)
 #undef X
     };
-    return rights[wire_kv_op_of(body)];
+    return rights[op];
 }
 
 static enum wire_right right_of_seat(enum wire_seat_op op)

@@ -50,8 +50,8 @@ bool wire_right_parse(struct span word, enum wire_right *right);
 
 /* The least right for a call of that kind; its body may need more. */
 enum wire_right wire_right_of_kind(enum wire_call_kind kind);
-/* The right that a well-formed body of the servers' machine needs. */
-enum wire_right wire_right_of_kv(struct span body);
+/* The right that an operation of the servers' machine needs: enum wire_kv_op. */
+enum wire_right wire_right_of_kv(unsigned op);
 /* The right that a body of the managers' machine needs; NODE if it is malformed. */
 enum wire_right wire_right_of_map(struct span body);
 

@@ -94,6 +94,11 @@ TEST(test_call_that_the_gate_holds_back_has_to_come_again)
     ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_BUSY);
 }
 
+static enum wire_right right_of_kv(struct span body)
+{
+    return wire_right_of_kv(wire_kv_op_of(body));
+}
+
 TEST(test_calls_of_servers_need_their_right)
 {
     static const enum wire_right table[WIRE_KV_OPS] = {
@@ -105,12 +110,9 @@ TEST(test_calls_of_servers_need_their_right)
         [WIRE_KV_SHARE] = R,     [WIRE_KV_WITHDRAW] = N, [WIRE_KV_FENCE] = N,  [WIRE_KV_READ] = R,
         [WIRE_KV_READ_PART] = N, [WIRE_KV_TURN] = W};
     struct wire_writer body = {0};
-    for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++) {
-        wire_kv_call_encode(&(struct wire_kv_call){.op = op}, &body);
-        ck_assert_msg(wire_right_of_kv(wire_writer_span(&body)) == table[op], "op %d", op);
-        wire_writer_clear(&body);
-    }
-    right_of = wire_right_of_kv;
+    for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++)
+        ck_assert_msg(wire_right_of_kv(op) == table[op], "op %d", op);
+    right_of = right_of_kv;
     for (enum wire_kv_op op = WIRE_KV_PUT; op <= WIRE_KV_SCAN; op++) {
         wire_kv_call_encode(
             &(struct wire_kv_call){.op = op, .key = span_text("k"), .value = span_text("v")},

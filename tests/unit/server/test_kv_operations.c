@@ -121,6 +121,28 @@ static bool is_answered(struct span body)
 
 TEST_CASE("kv_operations", "kv_operations");
 
+/* msgpack can spell a number, or the length of an array, in several ways. */
+TEST(test_operation_needs_its_right_in_every_spelling)
+{
+    struct smr_machine machine = kv_machine_new(0, 1);
+    struct wire_random random = {.state = 1};
+    struct wire_writer body = {0}, other = {0};
+    for (int i = 0; i < 20 * WIRE_KV_OPS; i++) {
+        wire_writer_clear(&body);
+        wire_writer_clear(&other);
+        seed_kv_call(&random, &body);
+        const uint8_t long_number[] = {body.data[0], 0xcc};
+        const uint8_t long_array[] = {0xdc, 0, body.data[0] & 0x0f};
+        wire_write_raw(&other, i % 2 == 0 ? span_of(long_number, 2) : span_of(long_array, 3));
+        wire_write_raw(&other, span_of(body.data + 1, body.size - 1));
+        ck_assert_int_eq(machine.ops->describe(wire_writer_span(&other)).right,
+                         expected[wire_kv_op_of(wire_writer_span(&body))].right);
+    }
+    wire_writer_free(&body);
+    wire_writer_free(&other);
+    machine.ops->destroy(machine.self);
+}
+
 TEST(test_each_operation_keeps_its_kind_right_features_and_name)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
