@@ -536,8 +536,11 @@ static void send_busy(struct door_client *client, const struct wire_message *ans
                       struct wire_writer *room)
 {
     struct wire_message busy = *answer;
-    busy.reply = (struct wire_reply_body){.tag = answer->reply.tag, .ballot = answer->reply.ballot, .status = WIRE_STATUS_BUSY,
-                                          .leader = answer->reply.leader, .is_forwarded = answer->reply.is_forwarded};
+    busy.reply = (struct wire_reply_body){.tag = answer->reply.tag,
+                                          .ballot = answer->reply.ballot,
+                                          .status = WIRE_STATUS_BUSY,
+                                          .leader = answer->reply.leader,
+                                          .is_forwarded = answer->reply.is_forwarded};
     busy.payload = buf_copy(span_of(NULL, 0));
     zmtp_send(&client->zmtp, &busy, room, &client->tcp.stream.out);
     buf_unref(&busy.payload);

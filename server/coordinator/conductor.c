@@ -150,7 +150,8 @@ void conductor_answer_read(struct conductor *self, struct txn_request *request,
 /* Answers as the older program would, if it led this partition. */
 void conductor_refuse(struct conductor *self, struct txn_request *request)
 {
-    const bool is_unknown = (request->parts.needs & ~(uint64_t)WIRE_FEATURE_VERSIONS) != 0 || request->parts.is_read_call;
+    const bool is_unknown = (request->parts.needs & ~(uint64_t)WIRE_FEATURE_VERSIONS) != 0 ||
+                            request->parts.is_read_call;
     conductor_answer(self, request, is_unknown ? WIRE_STATUS_MALFORMED : WIRE_STATUS_WRONG_GROUP,
                      span_of(NULL, 0));
 }

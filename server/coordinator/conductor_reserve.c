@@ -61,7 +61,8 @@ static const struct kv_lock_request *keys_of(struct txn_request *request)
 
 static bool may_join(const struct txn_request *request)
 {
-    return request->deal == NULL && !request->reads && !parts_are_large(&request->parts) &&
+    return request->deal == NULL && !request->reads &&
+           (request->parts.needs & WIRE_FEATURE_RANGES) == 0 &&
            request->memberships < MEMBERSHIPS_MAX && key_count(request) <= KEYS_MAX &&
            request->parts.body->size <= MEMBER_BYTES_MAX;
 }

@@ -125,14 +125,14 @@ void parts_write(const struct parts *self, uint32_t partition, struct wire_write
 bool parts_write_look(const struct parts *self, uint32_t partition, struct wire_writer *out)
 {
     const struct parts_check *check = &self->check;
+    const bool is_large = (self->needs & WIRE_FEATURE_RANGES) != 0;
     struct wire_check look;
     assert(!self->has_ranges);
     look.guard_count = look.effect_count = 0;
     for (size_t i = 0; i < check->guard_count + check->effect_count; i++) {
         if (self->guard_owners[i] != partition)
             continue;
-        if (look.effect_count ==
-            (parts_are_large(self) ? WIRE_CHECK_KEYS_MAX : WIRE_SMALL_CHECK_KEYS_MAX))
+        if (look.effect_count == (is_large ? WIRE_CHECK_KEYS_MAX : WIRE_SMALL_CHECK_KEYS_MAX))
             return false;
         struct span key = i < check->guard_count ? check->guards[i].key
                                                  : check->effects[i - check->guard_count].key;
@@ -303,8 +303,9 @@ bool parts_decide(const struct parts *self, uint32_t own, struct parts_answer *a
     judge_ranges(self, answers, count, &whole, rests);
     if (whole.lacks_home)
         write_part(self, own, rests, &room->part);
-    const size_t bytes_max = parts_are_large(self) ? WIRE_LARGE_COMMAND_BYTES_MAX - LARGE_HEAD_BYTES
-                                                   : WIRE_COMMAND_BYTES_MAX - HEAD_BYTES;
+    const bool is_large = (self->needs & WIRE_FEATURE_RANGES) != 0;
+    const size_t bytes_max = is_large ? WIRE_LARGE_COMMAND_BYTES_MAX - LARGE_HEAD_BYTES
+                                      : WIRE_COMMAND_BYTES_MAX - HEAD_BYTES;
     whole.room = room->part.size < bytes_max ? bytes_max - room->part.size : 0;
     if (has_items(whole.outcome))
         add_items(self, answers, count, &whole);

@@ -35,12 +35,6 @@ struct parts {
     uint64_t *shares;           /* with PARTS_EVERY: by partition, the hash of its slots */
 };
 
-/* Returns true if the limits of the feature RANGES apply to the call. */
-static inline bool parts_are_large(const struct parts *self)
-{
-    return (self->needs & WIRE_FEATURE_RANGES) != 0;
-}
-
 /* body: a CHECK, LOOK or READ that decodes. Takes a reference. */
 void parts_init(struct parts *self, struct buf *body);
 /* Finds the owners of its keys by that table and rule, anew for each attempt. */

@@ -11,8 +11,8 @@ struct kv_plan {
     struct kv_found found; /* the pair before; its value is no longer valid */
     bool writes;           /* the pair exists afterwards */
     struct kv_head head;   /* its version and expiry then */
-    uint64_t life; /* the TTL from which that expiry follows, if it is not fixed yet; else 0 */
-    size_t size;   /* of its value then */
+    uint64_t life;     /* the TTL from which that expiry follows, if it is not fixed yet; else 0 */
+    size_t size;       /* of its value then */
     uint8_t value[24]; /* that value if it fits, as a sum does; a longer one is computed again */
 };
 

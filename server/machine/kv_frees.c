@@ -16,27 +16,14 @@ static const struct wire_guard *find_value(const struct wire_check *check, struc
     return NULL;
 }
 
-/* Returns true if a guard names the old value, and the new one is no longer. */
-static bool is_no_longer(const struct wire_check *check, const struct wire_effect *put)
-{
-    const struct wire_guard *guard = find_value(check, put->key);
-    return guard != NULL && put->value.size <= guard->value.size;
-}
-
 static bool effect_frees(const struct wire_check *check, const struct wire_effect *effect)
 {
-    switch (effect->kind) {
-    case WIRE_EFFECT_GET:
-    case WIRE_EFFECT_SCAN:
-    case WIRE_EFFECT_DELETE:
+    if (!wire_effect_changes(effect->kind) || effect->kind == WIRE_EFFECT_DELETE)
         return true;
-    case WIRE_EFFECT_LIVE:
-        return effect->life != WIRE_LIFE_EVER;
-    case WIRE_EFFECT_PUT:
-        return effect->life != WIRE_LIFE_EVER && is_no_longer(check, effect);
-    default:
-        return false;
-    }
+    if (effect->life == WIRE_LIFE_EVER || effect->kind != WIRE_EFFECT_PUT)
+        return effect->life != WIRE_LIFE_EVER && effect->kind == WIRE_EFFECT_LIVE;
+    const struct wire_guard *old = find_value(check, effect->key);
+    return old != NULL && effect->value.size <= old->value.size;
 }
 
 static bool check_frees(const struct wire_check *check)
@@ -84,7 +71,8 @@ size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *
     if (!wire_kv_has_check(call->op))
         return call->value.size;
     for (size_t i = 0; i < check->effect_count; i++)
-        if (wire_effect_types[check->effects[i].kind].stores && check->effects[i].value.size > bytes)
+        if (wire_effect_types[check->effects[i].kind].stores &&
+            check->effects[i].value.size > bytes)
             bytes = check->effects[i].value.size;
     return bytes;
 }

@@ -19,15 +19,11 @@ void api_ready_call(struct api *self)
 void api_describe_call(struct call *call, const struct api_request *request)
 {
     const struct wire_message *m = request->message;
-    call->kind = m->request.kind;
-    call->read = call->kind == WIRE_CALL_READ;
+    call->request = m->request;
+    call->read = call->request.kind == WIRE_CALL_READ;
     call->client = m->client;
     call->client.is_read = call->read;
-    call->client_tag = call->copy_tag = m->request.tag;
-    call->session = m->request.session;
-    call->number = m->request.number;
-    call->lowest = m->request.lowest;
-    call->gap = m->request.gap;
+    call->copy_tag = m->request.tag;
     call->cost = request->cost;
 }
 
@@ -93,7 +89,7 @@ static void note_end(struct api *self, const struct call *call, const struct api
                                                : end;
     const wire_time applied = call->applied_at == 0 ? end : within(call->applied_at, ordered, end);
     const struct smr_ended_call ended = {.client = &call->client,
-                                         .status = answer->status,
+                                         .status = answer->reply.status,
                                          .body = buf_span(call->body),
                                          .body_bytes = call->cost.body_bytes,
                                          .answer = buf_span(answer->payload),
@@ -110,9 +106,9 @@ static void note_end(struct api *self, const struct call *call, const struct api
 static void close_call(struct api *self, struct call *call, const struct api_answer *answer,
                        struct smr_out *out)
 {
-    const bool is_elsewhere = answer->status == WIRE_STATUS_NOT_LEADER;
+    const bool is_elsewhere = answer->reply.status == WIRE_STATUS_NOT_LEADER;
     assert(call->open);
-    api_reply(self, &call->client, call->client_tag, answer, out);
+    api_reply(self, &call->client, call->request.tag, answer, out);
     api_refuse_copy(self, call, is_elsewhere ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_BUSY, out);
     note_end(self, call, answer, out);
     LIST_REMOVE(call, by_place);
@@ -140,17 +136,10 @@ struct call *api_find_call(struct api *self, uint64_t tag)
 void api_send_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
                     const struct api_answer *answer, struct smr_out *out)
 {
-    const struct wire_reply_body reply = {
-        .tag = client_tag,
-        .status = (uint8_t)answer->status,
-        .leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica,
-        .ballot = self->leader,
-        .session = answer->session,
-        .slot = answer->slot,
-        .spreads = answer->spreads,
-        .serves = answer->serves,
-        .is_for_leader = answer->is_for_leader,
-        .was_dropped = answer->was_dropped};
+    struct wire_reply_body reply = answer->reply;
+    reply.tag = client_tag;
+    reply.leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica;
+    reply.ballot = self->leader;
     struct wire_message *m;
     if (client->is_forwarded && !api_still_admits(self, client))
         return; /* the door closes a direct connection */
@@ -171,7 +160,7 @@ void api_reply(struct api *self, const struct wire_client *client, uint64_t clie
                const struct api_answer *answer, struct smr_out *out)
 {
     api_send_reply(self, client, client_tag, answer, out);
-    if (answer->status == WIRE_STATUS_OK)
+    if (answer->reply.status == WIRE_STATUS_OK)
         self->counters.replies++;
 }
 
@@ -193,12 +182,12 @@ void api_doubt_all(struct api *self, struct smr_out *out)
         if (!call->open)
             continue;
         self->counters.calls_in_doubt++;
-        const struct api_result doubt = {.tag = api_tag(API_OWNER_CALL, call->generation, i),
-                                         .status = WIRE_STATUS_IN_DOUBT};
+        const struct api_result doubt = {
+            .body = {api_tag(API_OWNER_CALL, call->generation, i), .status = WIRE_STATUS_IN_DOUBT}};
         api_tell_ordered(self, &doubt, out);
         bool unordered = call->conducted && !call->ordered;
-        struct api_answer answer = {.status = unordered || call->read ? WIRE_STATUS_NOT_LEADER
-                                                                      : WIRE_STATUS_IN_DOUBT};
+        struct api_answer answer = {.reply.status = unordered || call->read ? WIRE_STATUS_NOT_LEADER
+                                                                            : WIRE_STATUS_IN_DOUBT};
         close_call(self, call, &answer, out);
     }
 }

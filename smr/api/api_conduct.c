@@ -70,9 +70,9 @@ static void order(struct api *self, wire_time now, const struct call *call,
 {
     struct wire_command command = {.kind = WIRE_CALL_WRITE,
                                    .tag = m->conducted.tag,
-                                   .session = call->session,
-                                   .number = call->number,
-                                   .lowest = call->lowest,
+                                   .session = call->request.session,
+                                   .number = call->request.number,
+                                   .lowest = call->request.lowest,
                                    .body = buf_span(m->payload)};
     api_submit(self, now, &command, out);
 }
@@ -108,7 +108,7 @@ static void refuse_order(struct api *self, uint64_t tag, enum wire_status status
 {
     const struct wire_ordered_body result = {.tag = tag, .status = (uint8_t)status};
     tell_result(self, &result, NULL, out);
-    api_answer_call(self, tag, &(struct api_answer){.status = status}, out);
+    api_answer_call(self, tag, &(struct api_answer){.reply.status = status}, out);
 }
 
 void api_take_conducted(struct api *self, wire_time now, const struct wire_message *m,
@@ -120,14 +120,11 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
     } else if (!m->conducted.order) {
         if (m->conducted.status == WIRE_STATUS_OK)
             api_note_cost(self, m->conducted.tag, 0, m->payload);
-        const enum wire_status status = (enum wire_status)m->conducted.status;
         const bool is_spread = call != NULL && call->read && self->reads_spread;
-        const struct api_answer answer = {status,
-                                          .spreads = is_spread && status == WIRE_STATUS_OK,
-                                          .is_for_leader =
-                                              is_spread && status == WIRE_STATUS_NOT_LEADER,
-                                          .was_dropped = is_spread && status == WIRE_STATUS_BUSY,
-                                          .payload = m->payload};
+        struct api_answer answer = {{.status = m->conducted.status}, m->payload};
+        answer.reply.spreads = is_spread && m->conducted.status == WIRE_STATUS_OK;
+        answer.reply.is_for_leader = is_spread && m->conducted.status == WIRE_STATUS_NOT_LEADER;
+        answer.reply.was_dropped = is_spread && m->conducted.status == WIRE_STATUS_BUSY;
         api_answer_call(self, m->conducted.tag, &answer, out);
     } else if (call == NULL || !self->leading) {
         refuse_order(self, m->conducted.tag, WIRE_STATUS_NOT_LEADER, out);
@@ -146,7 +143,7 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
 static struct wire_ordered_body ordered_of(const struct api_result *result, uint64_t tag)
 {
     return (struct wire_ordered_body){
-        .tag = tag, .status = (uint8_t)result->status, .repeated = result->is_repeated};
+        .tag = tag, .status = (uint8_t)result->body.status, .repeated = result->body.is_repeated};
 }
 
 /* The conductor knows such a command by tag 0. */
@@ -158,8 +155,8 @@ void api_finish_conductors(struct api *self, const struct api_result *result, st
 
 bool api_tell_ordered(struct api *self, const struct api_result *result, struct smr_out *out)
 {
-    struct call *call = api_find_call(self, result->tag);
-    struct wire_ordered_body told = ordered_of(result, result->tag);
+    struct call *call = api_find_call(self, result->body.tag);
+    struct wire_ordered_body told = ordered_of(result, result->body.tag);
     if (call == NULL || !call->conducted)
         return false;
     if (told.status == WIRE_STATUS_IN_DOUBT && !call->ordered)

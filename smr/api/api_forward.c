@@ -47,8 +47,9 @@ static void tell_address(struct api *self, const struct wire_client *caller, str
     *far = (struct far_client){.connection = connection, .told_until = self->now + WIRE_SECOND};
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
-    s->forward = (struct wire_forward_body){
-        .peer = self->leader.replica, .request = {.kind = WIRE_CALL_ADDRESS, .session = connection}};
+    s->forward =
+        (struct wire_forward_body){.peer = self->leader.replica,
+                                   .request = {.kind = WIRE_CALL_ADDRESS, .session = connection}};
     s->payload = buf_copy(span_of(&caller->address, sizeof caller->address));
 }
 
@@ -57,8 +58,8 @@ void api_forward_request(struct api *self, const struct wire_message *m, struct 
     bool knows_leader = !ballot_is_none(self->leader) && self->leader.replica != self->self.replica;
     bool is_meant = api_means_us(self, m);
     if (!is_meant || !knows_leader || m->client.size + PROCESS_BYTES >= WIRE_CLIENT_ID_BYTES_MAX) {
-        const struct api_answer refusal = {.status = is_meant ? WIRE_STATUS_NOT_LEADER
-                                                              : WIRE_STATUS_WRONG_GROUP};
+        const struct api_answer refusal = {.reply.status = is_meant ? WIRE_STATUS_NOT_LEADER
+                                                                    : WIRE_STATUS_WRONG_GROUP};
         api_send_reply(self, &m->client, m->request.tag, &refusal, out);
         return;
     }
@@ -81,7 +82,8 @@ static void send_receipt(struct api *self, const struct wire_message *m, struct 
     struct wire_message *s =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_FORWARD, WIRE_ROLE_ACCEPTOR);
     s->forward = (struct wire_forward_body){
-        .peer = m->forwarded.peer, .request = {.kind = WIRE_CALL_RECEIPT, .number = m->payload->size}};
+        .peer = m->forwarded.peer,
+        .request = {.kind = WIRE_CALL_RECEIPT, .number = m->payload->size}};
     s->payload = buf_copy(span_of(NULL, 0));
 }
 

@@ -39,13 +39,13 @@ void api_prove_health(struct api *self, wire_time now, struct smr_out *out)
 void api_finish_proof(struct api *self, wire_time now, const struct api_result *result)
 {
     struct health *health = &self->health;
-    if (!health->is_open || result->tag >> 32 != self->health_number)
+    if (!health->is_open || result->body.tag >> 32 != self->health_number)
         return;
     health->is_open = false;
-    if (result->slot == 0)
+    if (result->body.slot == 0)
         return; /* the proposer refused it */
     memmove(&health->proofs[1], &health->proofs[0], (HEALTH_PROOFS - 1) * sizeof health->proofs[0]);
-    health->proofs[0] = (struct proof){.slot = result->slot, .at = now};
+    health->proofs[0] = (struct proof){.slot = result->body.slot, .at = now};
     health->is_awaited = false;
 }
 

@@ -56,8 +56,8 @@ static void end_wish(struct api *self, wire_time now, enum wire_status status, s
 
 void api_finish_wish(struct api *self, wire_time now, const struct api_result *result)
 {
-    if (self->wish_open && result->tag >> 32 == self->wish_number)
-        end_wish(self, now, result->status, buf_span(result->payload));
+    if (self->wish_open && result->body.tag >> 32 == self->wish_number)
+        end_wish(self, now, result->body.status, buf_span(result->payload));
     else
         self->counters.results_unclaimed++;
 }
@@ -88,9 +88,9 @@ void api_receive_consult(struct api *self, wire_time now, const struct wire_mess
 void api_finish_consult(struct api *self, const struct api_result *result, struct smr_out *out)
 {
     struct wire_plan_answer answer;
-    if (result->tag >> 32 == WIRE_ELECTORATE_ASK)
+    if (result->body.tag >> 32 == WIRE_ELECTORATE_ASK)
         self->asks_for_plan = false;
-    if (result->status == WIRE_STATUS_OK &&
+    if (result->body.status == WIRE_STATUS_OK &&
         wire_plan_answer_decode(buf_span(result->payload), &answer) == WIRE_OK &&
         answer.cluster != 0)
         smr_plan_tell(&self->self, &answer.plan, out);

@@ -32,8 +32,8 @@ void api_order_preference(struct api *self, wire_time now, wire_replica replica,
 
 void api_finish_preference(struct api *self, const struct api_result *result, struct smr_out *out)
 {
-    enum wire_status status = result->status;
-    if (self->order.open && (uint32_t)self->order.tag == result->tag >> 32)
+    enum wire_status status = result->body.status;
+    if (self->order.open && (uint32_t)self->order.tag == result->body.tag >> 32)
         api_end_order(self,
                       status == WIRE_STATUS_OK           ? WIRE_ADMIN_DONE
                       : status == WIRE_STATUS_NOT_LEADER ? WIRE_ADMIN_NOT_LEADER

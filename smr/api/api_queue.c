@@ -96,9 +96,10 @@ static void drop(struct api *self, struct queued_call *queued)
 static void refuse(struct api *self, struct queued_call *queued, enum wire_status status,
                    struct smr_out *out)
 {
-    const struct api_answer answer = {.status = status, .was_dropped = status == WIRE_STATUS_BUSY};
+    const struct api_answer answer = {.reply.status = status,
+                                      .reply.was_dropped = status == WIRE_STATUS_BUSY};
     if (!queued->is_invited)
-        api_send_reply(self, &queued->call.client, queued->call.client_tag, &answer, out);
+        api_send_reply(self, &queued->call.client, queued->call.request.tag, &answer, out);
     api_note_activity(self,
                       &(struct smr_ended_call){&queued->call.client, status,
                                                .body_bytes = buf_span(queued->call.body).size},
@@ -109,8 +110,8 @@ static void refuse(struct api *self, struct queued_call *queued, enum wire_statu
 
 static void say_busy(struct api *self, const struct call *call, struct smr_out *out)
 {
-    const struct api_answer busy = {.status = WIRE_STATUS_BUSY};
-    api_send_reply(self, &call->client, call->client_tag, &busy, out);
+    const struct api_answer busy = {.reply.status = WIRE_STATUS_BUSY};
+    api_send_reply(self, &call->client, call->request.tag, &busy, out);
 }
 
 /* --- the pace of writes ----------------------------------------------------------------------- */
@@ -228,10 +229,11 @@ bool api_queue(struct api *self, wire_time now, struct api_request *request, str
     } else if (has_room_for_call(self, request)) {
         fill(self, now, add(self, now, request), request);
     } else {
-        const struct api_answer dropped = {.status = WIRE_STATUS_BUSY, .was_dropped = true};
+        const struct api_answer dropped = {.reply.status = WIRE_STATUS_BUSY,
+                                           .reply.was_dropped = true};
         api_send_reply(self, &m->client, m->request.tag, &dropped, out);
         api_note_activity(self,
-                          &(struct smr_ended_call){&m->client, dropped.status,
+                          &(struct smr_ended_call){&m->client, dropped.reply.status,
                                                    .body_bytes = buf_span(m->payload).size},
                           out);
         self->counters.requests_refused++;
@@ -257,12 +259,7 @@ static void begin(struct api *self, wire_time now, struct queued_call *queued, s
     struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
                              .sender = {.group = self->self.group},
                              .client = call->client,
-                             .request = {.tag = call->client_tag,
-                                         .kind = call->kind,
-                                         .session = call->session,
-                                         .number = call->number,
-                                         .lowest = call->lowest,
-                                         .gap = call->gap},
+                             .request = call->request,
                              .payload = buf_ref(call->body)};
     const wire_time queued_at = call->taken_at;
     drop(self, queued);
@@ -323,7 +320,7 @@ static void sweep(struct api *self, wire_time now, struct smr_out *out)
 {
     for (struct queued_call *at = TAILQ_FIRST(&self->queue.calls), *next; at != NULL; at = next) {
         next = TAILQ_NEXT(at, by_age);
-        if (!api_serves(self, at->call.kind, at->call.client.hedge != 0) ||
+        if (!api_serves(self, at->call.request.kind, at->call.client.hedge != 0) ||
             (self->leaving && !self->leading))
             refuse(self, at, WIRE_STATUS_NOT_LEADER, out);
         else if (now >= at->expires || (!at->is_invited && is_too_late(self, now, at)))
@@ -404,7 +401,7 @@ static void drop_all_of(struct api *self, const struct smr_fair *calls, uint64_t
     for (struct smr_fair_item *item = smr_fair_first_of(calls, connection); item != NULL;) {
         struct queued_call *queued = queued_of(item);
         item = TAILQ_NEXT(item, link);
-        if (queued->call.kind != WIRE_CALL_CLOSE) /* it needs no answer */
+        if (queued->call.request.kind != WIRE_CALL_CLOSE) /* it needs no answer */
             api_keep_queued(self, 0, &queued->call, 0);
     }
 }

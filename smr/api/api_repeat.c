@@ -44,7 +44,7 @@ void api_index_call(struct api *self, struct call *call, const struct api_reques
 {
     struct call_list *bucket = bucket_of(self, request);
     LIST_INSERT_HEAD(bucket, call, by_place);
-    if (call->open && call->kind == WIRE_CALL_WRITE)
+    if (call->open && call->request.kind == WIRE_CALL_WRITE)
         *write_index_of(self, &request->message->request) = (uint32_t)(call - self->calls);
 }
 
@@ -55,7 +55,7 @@ static struct call *find(struct api *self, const struct api_request *request,
     const struct wire_message *m = request->message;
     struct call *call = LIST_FIRST(bucket_of(self, request));
     for (int i = 0; call != NULL && i < SEARCHED_MAX; i++, call = LIST_NEXT(call, by_place)) {
-        if (place_of(call->client_tag) == place_of(m->request.tag) &&
+        if (place_of(call->request.tag) == place_of(m->request.tag) &&
             span_equal(span_of(call->client.bytes, call->client.size),
                        span_of(m->client.bytes, m->client.size)) &&
             fits(call, m))
@@ -67,24 +67,25 @@ static struct call *find(struct api *self, const struct api_request *request,
 /* No client sends a CLOSE again. */
 static bool is_queued(const struct call *call, const struct wire_message *m)
 {
-    return !call->open && call->kind == m->request.kind && call->kind != WIRE_CALL_CLOSE;
+    return !call->open && call->request.kind == m->request.kind &&
+           call->request.kind != WIRE_CALL_CLOSE;
 }
 
 static bool is_same_write(const struct call *call, const struct wire_message *m)
 {
-    return call->open && call->kind == WIRE_CALL_WRITE && call->session != 0 &&
-           call->session == m->request.session && call->number == m->request.number;
+    return call->open && call->request.kind == WIRE_CALL_WRITE && call->request.session != 0 &&
+           call->request.session == m->request.session && call->request.number == m->request.number;
 }
 
 static bool is_same_read(const struct call *call, const struct wire_message *m)
 {
-    return call->open && call->read && call->client_tag != m->request.tag &&
+    return call->open && call->read && call->request.tag != m->request.tag &&
            span_equal(buf_span(call->body), buf_span(m->payload));
 }
 
 static bool has_tag(const struct call *call, const struct wire_message *m)
 {
-    return call->client_tag == m->request.tag || call->copy_tag == m->request.tag;
+    return call->request.tag == m->request.tag || call->copy_tag == m->request.tag;
 }
 
 struct call *api_find_queued(struct api *self, const struct api_request *request)
@@ -116,10 +117,10 @@ static bool join_write(struct api *self, wire_time now, const struct api_request
         call = find(self, request, is_same_write);
     if (call == NULL || !keep_open(self, now, call, out))
         return false;
-    if (request->has_turn && m->request.tag < call->client_tag)
+    if (request->has_turn && m->request.tag < call->request.tag)
         return true; /* a newer copy has passed this one, over another connection */
     call->client = m->client;
-    call->client_tag = call->copy_tag = m->request.tag;
+    call->request.tag = call->copy_tag = m->request.tag;
     LIST_REMOVE(call, by_place);
     api_index_call(self, call, request);
     return true;
@@ -128,9 +129,9 @@ static bool join_write(struct api *self, wire_time now, const struct api_request
 void api_refuse_copy(struct api *self, const struct call *call, enum wire_status status,
                      struct smr_out *out)
 {
-    if (call->copy_tag != call->client_tag)
-        api_send_reply(self, &call->client, call->copy_tag, &(struct api_answer){.status = status},
-                       out);
+    if (call->copy_tag != call->request.tag)
+        api_send_reply(self, &call->client, call->copy_tag,
+                       &(struct api_answer){.reply.status = status}, out);
 }
 
 /* An overseer counts each read as a sign of life, so none of its reads is a copy. */
@@ -208,7 +209,8 @@ void api_answer_inquiry(struct api *self, wire_time now, const struct wire_messa
         wire_inquiry_add_state(asked.tag, inquire(self, now, request, &asked, out), &states);
     }
     api_advance_queue(self, now, out); /* so an invitation that is due comes before the states */
-    struct api_answer answer = {.status = WIRE_STATUS_OK, .payload = wire_writer_take(&states)};
+    struct api_answer answer = {.reply.status = WIRE_STATUS_OK,
+                                .payload = wire_writer_take(&states)};
     api_send_reply(self, &m->client, m->request.tag, &answer, out);
     buf_unref(&answer.payload);
     wire_writer_free(&states);

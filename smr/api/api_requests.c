@@ -288,12 +288,13 @@ static bool serves(const struct api *self, wire_time now)
 static void tell_topology(struct api *self, wire_time now, const struct wire_message *m,
                           struct smr_out *out)
 {
-    struct api_answer answer = {
-        .status = WIRE_STATUS_OK, .serves = serves(self, now), .payload = self->topology};
+    struct api_answer answer = {.reply.status = WIRE_STATUS_OK,
+                                .reply.serves = serves(self, now),
+                                .payload = self->topology};
     if (!api_means_us(self, m))
-        answer = (struct api_answer){.status = WIRE_STATUS_WRONG_GROUP};
+        answer = (struct api_answer){.reply.status = WIRE_STATUS_WRONG_GROUP};
     else if (self->topology == NULL || m->payload->size > 0)
-        answer = (struct api_answer){.status = WIRE_STATUS_MALFORMED};
+        answer = (struct api_answer){.reply.status = WIRE_STATUS_MALFORMED};
     api_send_reply(self, &m->client, m->request.tag, &answer, out);
 }
 

@@ -41,7 +41,7 @@ uint64_t api_tag(enum api_owner owner, uint32_t counter, uint32_t index)
  * state was read (smr/proposer/spread.c). */
 static bool is_late(struct api *self, wire_time now, const struct api_result *result)
 {
-    bool late = result->until != 0 && now >= result->until;
+    bool late = result->body.until != 0 && now >= (wire_time)result->body.until;
     self->counters.reads_late += late;
     return late;
 }
@@ -49,20 +49,20 @@ static bool is_late(struct api *self, wire_time now, const struct api_result *re
 /* Returns true if the overseer holds the answer to a read back. The client then asks again. */
 static bool is_held_back(struct api *self, wire_time now, const struct api_result *result)
 {
-    return self->overseer.ops != NULL && result->status == WIRE_STATUS_OK &&
+    return self->overseer.ops != NULL && result->body.status == WIRE_STATUS_OK &&
            !self->overseer.ops->answered(self->overseer.self, now, buf_span(result->payload));
 }
 
 static struct api_answer answer_of(const struct api *self, const struct api_result *result,
                                    bool is_read)
 {
-    bool is_answered = is_read && result->status == WIRE_STATUS_OK;
-    return (struct api_answer){.status = result->status,
-                               .spreads = is_answered && self->reads_spread,
-                               .is_for_leader = result->is_for_leader,
-                               .session = result->session,
-                               .slot = result->slot,
-                               .payload = result->payload};
+    bool is_answered = is_read && result->body.status == WIRE_STATUS_OK;
+    return (struct api_answer){{.status = result->body.status,
+                                .spreads = is_answered && self->reads_spread,
+                                .is_for_leader = result->body.is_for_leader,
+                                .session = result->body.session,
+                                .slot = result->body.slot},
+                               result->payload};
 }
 
 static void finish_call(struct api *self, wire_time now, const struct api_result *result,
@@ -70,14 +70,14 @@ static void finish_call(struct api *self, wire_time now, const struct api_result
 {
     if (api_tell_ordered(self, result, out))
         return;
-    const struct call *call = api_find_call(self, result->tag);
+    const struct call *call = api_find_call(self, result->body.tag);
     bool is_read = call != NULL && call->read;
     struct api_answer answer = answer_of(self, result, is_read);
-    if (call != NULL && call->kind == WIRE_CALL_WRITE)
-        api_note_answer(self, call->session, buf_span(result->payload).size);
+    if (call != NULL && call->request.kind == WIRE_CALL_WRITE)
+        api_note_answer(self, call->request.session, buf_span(result->payload).size);
     if (is_late(self, now, result) || (is_read && is_held_back(self, now, result)))
-        answer = (struct api_answer){.status = WIRE_STATUS_NOT_LEADER};
-    api_answer_call(self, result->tag, &answer, out);
+        answer = (struct api_answer){.reply.status = WIRE_STATUS_NOT_LEADER};
+    api_answer_call(self, result->body.tag, &answer, out);
 }
 
 static void finish_watch(struct api *self, wire_time now, const struct api_result *result,
@@ -85,8 +85,8 @@ static void finish_watch(struct api *self, wire_time now, const struct api_resul
 {
     struct api_answer answer = answer_of(self, result, true);
     if (is_late(self, now, result))
-        answer = (struct api_answer){.status = WIRE_STATUS_NOT_LEADER};
-    api_finish_watch(self, result->tag, &answer, out);
+        answer = (struct api_answer){.reply.status = WIRE_STATUS_NOT_LEADER};
+    api_finish_watch(self, result->body.tag, &answer, out);
 }
 
 /* --- all results ------------------------------------------------------------------------------ */
@@ -94,7 +94,7 @@ static void finish_watch(struct api *self, wire_time now, const struct api_resul
 static void dispatch(struct api *self, wire_time now, const struct api_result *result,
                      struct smr_out *out)
 {
-    switch (owner_of(result->tag)) {
+    switch (owner_of(result->body.tag)) {
     case API_OWNER_CALL:
         finish_call(self, now, result, out);
         break;
@@ -159,15 +159,8 @@ static void take_answer(struct api *self, uint64_t given, struct smr_out *out)
 void api_receive_result(struct api *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out)
 {
-    const struct api_result result = {.tag = m->result.tag,
-                                      .status = (enum wire_status)m->result.status,
-                                      .session = m->result.session,
-                                      .slot = m->result.slot,
-                                      .is_repeated = m->result.is_repeated,
-                                      .is_for_leader = m->result.is_for_leader,
-                                      .until = (wire_time)m->result.until,
-                                      .payload = m->payload};
-    if (owner_of(result.tag) == API_OWNER_CALL) {
+    const struct api_result result = {m->result, m->payload};
+    if (owner_of(result.body.tag) == API_OWNER_CALL) {
         measure(self, now, m);
         api_count_pause(self, now, m);
     }
@@ -178,9 +171,8 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
 void api_receive_refused(struct api *self, wire_time now, const struct wire_message *m,
                          struct smr_out *out)
 {
-    const struct api_result result = {.tag = m->refused.tag,
-                                      .status = (enum wire_status)m->refused.status};
-    if (result.status == WIRE_STATUS_FULL && api_appeal(self, result.tag, out))
+    const struct api_result result = {.body = {.tag = m->refused.tag, .status = m->refused.status}};
+    if (result.body.status == WIRE_STATUS_FULL && api_appeal(self, result.body.tag, out))
         return;
     self->counters.requests_refused++;
     dispatch(self, now, &result, out);

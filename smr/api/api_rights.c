@@ -35,7 +35,7 @@ bool api_allows(const struct api *self, const struct api_request *request)
 void api_refuse(struct api *self, const struct wire_message *m, enum wire_status status,
                 struct smr_out *out)
 {
-    struct api_answer answer = {.status = status};
+    struct api_answer answer = {.reply.status = status};
     wire_writer_clear(&self->scratch);
     if (status == WIRE_STATUS_DENIED && !is_covered(self, m, &self->scratch))
         answer.payload = wire_writer_take(&self->scratch);
@@ -67,16 +67,16 @@ void api_count_pause(struct api *self, wire_time now, const struct wire_message 
     wire_slot slot = m->result.slot;
     if (call == NULL || m->result.status != WIRE_STATUS_OK || slot == 0)
         return;
-    if (call->kind == WIRE_CALL_PAUSE && slot != pauses->slot) {
+    if (call->request.kind == WIRE_CALL_PAUSE && slot != pauses->slot) {
         wire_time from = pauses->repaid_at > now ? pauses->repaid_at : now;
-        uint64_t limit_ms = call->number >> WIRE_PAUSE_LIMIT_SHIFT;
+        uint64_t limit_ms = call->request.number >> WIRE_PAUSE_LIMIT_SHIFT;
         *pauses =
             (struct pauses){.repaid_at = from + WIRE_PAUSE_SHARE * PAUSE_TIME,
                             .slot = slot,
                             .since = now,
-                            .id = call->session,
+                            .id = call->request.session,
                             .limit = limit_ms < WIRE_PAUSE_MS ? (wire_time)limit_ms * WIRE_MS : 0};
-    } else if (call->kind == WIRE_CALL_RESUME && slot == pauses->slot) {
+    } else if (call->request.kind == WIRE_CALL_RESUME && slot == pauses->slot) {
         note_end_of_pause(pauses, now);
     }
 }

@@ -43,13 +43,8 @@ enum api_owner {
 
 /* The applier's RESULT or the proposer's REFUSED, as an owner gets it. */
 struct api_result {
-    uint64_t tag;            /* of the command or read */
-    enum wire_status status; /* the outcome */
-    uint64_t session;        /* as in RESULT; 0 in a refusal, as are the next three */
-    wire_slot slot;
-    bool is_repeated, is_for_leader;
-    wire_time until;     /* of a follower's read: the answer is valid before this time; 0: always */
-    struct buf *payload; /* the machine's answer, or NULL */
+    struct wire_result_body body; /* of a refusal: only tag and status */
+    struct buf *payload;          /* the machine's answer, or NULL */
 };
 
 /* A client's call. Once it is handed on, its tag holds its generation and its index in the table. */
@@ -60,7 +55,6 @@ struct call {
     bool needs_review;                /* as in its traits */
     uint8_t right;                    /* likewise; 0: it has no body */
     bool read;                        /* changes nothing: never in doubt */
-    uint8_t kind;                     /* enum wire_call_kind */
     uint8_t operation;                /* index into self->took; SMR_OPERATIONS_MAX: not measured */
     wire_time taken_at;               /* when it was queued, or handed on */
     wire_time queue_time;             /* until it was handed on */
@@ -70,10 +64,8 @@ struct call {
     struct smr_cost cost;             /* as estimated */
     LIST_ENTRY(call) by_place;        /* in its bucket of self->places */
     struct wire_client client;        /* who asked */
-    uint64_t client_tag;              /* under which name */
-    uint64_t copy_tag;                /* of a read's newest copy; client_tag: there is none */
-    uint64_t session, number, lowest; /* as in its REQUEST */
-    uint8_t gap;                      /* likewise */
+    uint64_t copy_tag;                /* of a read's newest copy; the request's: there is none */
+    struct wire_request_body request; /* as it came */
     struct buf *body;                 /* NULL: it is queued without one */
     bool conducted;                   /* the conductor has it */
     bool ordered;                     /* the conductor's command for it is under way */
@@ -206,11 +198,8 @@ static inline bool api_has_body(const struct wire_message *m)
 
 /* What a client is told. */
 struct api_answer {
-    enum wire_status status; /* as in REPLY, as are the next six */
-    bool spreads, serves, is_for_leader, was_dropped;
-    uint64_t session;
-    wire_slot slot;
-    struct buf *payload; /* the machine's answer, or NULL */
+    struct wire_reply_body reply; /* but for its tag, leader and ballot */
+    struct buf *payload;          /* the machine's answer, or NULL */
 };
 
 struct api {

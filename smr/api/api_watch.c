@@ -105,10 +105,10 @@ static void answer(struct api *self, struct watch_entry *seat, const struct api_
 {
     struct watches *watches = &self->watches;
     api_reply(self, &seat->client, seat->client_tag, said, out);
-    api_note_activity(
-        self,
-        &(struct smr_ended_call){&seat->client, said->status, .answer = buf_span(said->payload)},
-        out);
+    api_note_activity(self,
+                      &(struct smr_ended_call){&seat->client, said->reply.status,
+                                               .answer = buf_span(said->payload)},
+                      out);
     if (seat->parked)
         unlink_seat(watches, seat);
     seat->open = false;
@@ -188,7 +188,7 @@ void api_finish_watch(struct api *self, uint64_t tag, const struct api_answer *s
 
 void api_refuse_watches(struct api *self, struct smr_out *out)
 {
-    const struct api_answer elsewhere = {.status = WIRE_STATUS_NOT_LEADER};
+    const struct api_answer elsewhere = {.reply.status = WIRE_STATUS_NOT_LEADER};
     for (uint32_t i = 0; self->watches.count > 0; i++)
         if (self->watches.seats[i].open)
             answer(self, &self->watches.seats[i], &elsewhere, out);

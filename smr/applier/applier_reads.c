@@ -60,7 +60,8 @@ static bool put_off(struct applier *self, struct waiting_read *read, struct smr_
     read->after = self->applied + 1;
     read->tries++;
     if (read->follows)
-        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, NULL)->result.is_for_leader = true;
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, NULL)
+            ->result.is_for_leader = true;
     return read->follows ||
            (read->tries % TRIES_BEFORE_LOG == 0 && applier_order_read(self, read, out));
 }

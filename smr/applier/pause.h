@@ -50,8 +50,7 @@ struct smr_kept_answer {
     uint64_t tag;            /* as in RESULT */
     enum wire_status status; /* likewise */
     bool is_repeated;        /* likewise */
-    uint64_t session;        /* likewise */
-    wire_slot slot;          /* likewise */
+    uint64_t session, slot;  /* likewise */
     struct buf *body;        /* likewise; one reference, or NULL */
 };
 

@@ -23,7 +23,7 @@ COMPARE_MUTANTS = [
     ("history: lost slots are overlooked", HISTORY, "history->loaded.chosen < said->chosen", "false", COPIES),
     ("history: witness is told what is not durable", HISTORY, "if (self->durable_puts == self->puts)", "if (true)",
      "unit-smr"),
-    ("health: refused command counts as proof", HEALTH, "if (result->session == 0)", "if (false)", UNIT),
+    ("health: refused command counts as proof", HEALTH, "if (result->body.slot == 0)", "if (false)", UNIT),
     ("health: each caller orders a command", HEALTH, " || is_younger(&health->proofs[0], now, SHARED_FOR)", "", UNIT),
     ("health: old write counts as proof", "tools/monitor/evidence.c", " && age.value <= FRESH_MS", "", "unit-monitor"),
 ]

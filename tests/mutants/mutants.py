@@ -28,7 +28,7 @@ MUTANTS = [
     ("read before the own no-op is applied", "smr/proposer/reads.c",
      "    if (self->chosen < self->opening_slot)\n        return;\n", ""),
     ("session table ignored", "smr/applier/applier_batch.c",
-     "    case SMR_CALL_REPEAT:\n        self->counters.repeats_answered++;\n        *repeated = 1;\n"
+     "    case SMR_CALL_REPEAT:\n        self->counters.repeats_answered++;\n        *repeated = true;\n"
      "        *answer = buf_ref(kept.body);\n        return kept.status;\n",
      "    case SMR_CALL_REPEAT:\n        self->counters.repeats_answered++;\n"
      "        return run_machine(self, moment, command->body, answer);\n"),
@@ -208,7 +208,7 @@ MUTANTS = [
     ("session of an earlier log taken for one of this", "smr/applier/applier_batch.c",
      "smr_session_id(command->session,", "smr_session_id(0,", "unit-smr"),
     ("client never hears that its servers are of another cluster", "client/core/core.c",
-     " || message->reply.status == WIRE_STATUS_WRONG_GROUP", "", "unit-client-core"),
+     " || (message->reply.status == WIRE_STATUS_WRONG_GROUP && !message->reply.is_forwarded)", "", "unit-client-core"),
     ("leases granted to the old disk not waited for from when the others know better", "smr/keeper/birth.c",
      "    self->helps_after = now + smr_lease_granted(SMR_LEASE_MAX);\n", "", "unit-smr"),
     ("late answer given to a newer call", "smr/api/api_calls.c",
@@ -216,7 +216,7 @@ MUTANTS = [
      "return call->open ? call : NULL;"),
     ("doubtful write called refused", "smr/api/api_calls.c",
      "call->read ? WIRE_STATUS_NOT_LEADER\n"
-     "                                                                      : WIRE_STATUS_IN_DOUBT",
+     "                                                                            : WIRE_STATUS_IN_DOUBT",
      "call->read ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_NOT_LEADER", "few sessions"),
     ("sessions left out of the checkpoint", "smr/applier/applier_checkpoint.c",
      "    smr_sessions_encode(self->sessions, &sessions);\n", ""),
@@ -986,7 +986,8 @@ MUTANTS = [
     ("read that was put off is overtaken by its own leader", "smr/applier/applier_reads.c",
      "self->foreign > read->index;", "self->foreign > read->after;", "unit-smr"),
     ("follower waits for a batch that nobody orders", "smr/applier/applier_reads.c",
-     "    if (read->follows)\n        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);\n"
+     "    if (read->follows)\n        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, NULL)\n"
+     "            ->result.is_for_leader = true;\n"
      "    return read->follows ||", "    return", "unit-smr"),
     ("each read that waits has time ordered", "smr/applier/applier_chores.c",
      "self->chore_slot != self->applied", "true", "unit-smr"),
@@ -1009,7 +1010,7 @@ MUTANTS = [
     ("leader that lends its index takes the short way itself", "smr/proposer/leading.c",
      "if (self->leases && !self->spreads)", "if (self->leases)", "unit-smr or simulator"),
     ("read at a follower answered after the leader's lease", "smr/api/api_results.c",
-     "bool late = result->until != 0 && now >= result->until;", "bool late = false;",
+     "bool late = result->body.until != 0 && now >= (wire_time)result->body.until;", "bool late = false;",
      "unit-smr or simulator"),
     ("leader lets go of its lease before what it lent is over", "smr/proposer/handover.c",
      "    if (now >= self->lent_until)\n        release(self, now, out);\n"

@@ -6,7 +6,7 @@ OVERLOAD_MUTANTS: list[tuple[str, ...]] = [
     ("overload: all clients share one turn", REPEAT, "span_of(client->bytes, client->size)",
      "span_of(client->bytes, 0)",
      "bursts"),
-    ("overload: calls of a client that has gone stay", QUEUE, "queued->call.kind != WIRE_CALL_CLOSE", "false",
+    ("overload: calls of a client that has gone stay", QUEUE, "queued->call.request.kind != WIRE_CALL_CLOSE", "false",
      "bursts"),
     ("overload: call begins just before its timeout", QUEUE, "queued->timeout - now <", "queued->timeout + now <",
      "unit-smr"),

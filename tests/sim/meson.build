@@ -11,6 +11,7 @@ sim_exe = executable('madkv-sim', files(
   'sim_values.c', 'sim_versions.c', 'sim_waits.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
   'sim_scenarios.c', 'sim_scene.c', 'sim_scene_steps.c',
   'sim_trace.c', 'sim_trace_calls.c', 'sim_trace_origin.c', 'sim_trace_state.c', 'sim_trace_transaction.c',
+  '../unit/support/print.c',
 ), include_directories: root_inc,
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, monitor_dep, madkv_check_dep])
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.

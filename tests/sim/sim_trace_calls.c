@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "tests/sim/sim_trace_origin.h"
+#include "tests/unit/support/print.h"
 #include "wire/log/batch.h"
 #include "wire/base/hash.h"
 

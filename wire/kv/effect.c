@@ -5,8 +5,7 @@
 #include "wire/log/feature.h"
 
 const struct wire_effect_type wire_effect_types[WIRE_EFFECT_KINDS] = {
-#define X(NAME, handler, writes, reads, copies, stores, answers, needs)                            \
-    {writes, reads, copies, stores, answers, needs},
+#define X(NAME, ...) {__VA_ARGS__},
     WIRE_EFFECTS(X)
 #undef X
 };
@@ -27,53 +26,37 @@ bool wire_number_parse(struct span text, int64_t *number)
     return true;
 }
 
-/* The arguments of wire_effect_apply. */
-struct change {
-    const struct wire_effect *effect;
-    struct wire_content *content;
-    struct wire_writer *room;
-};
-
-static enum wire_check_outcome apply_keep(const struct change *change)
-{
-    (void)change;
-    return WIRE_CHECK_HELD;
-}
-
-static enum wire_check_outcome apply_put(const struct change *change)
-{
-    *change->content = (struct wire_content){true, change->effect->value};
-    return WIRE_CHECK_HELD;
-}
-
-static enum wire_check_outcome apply_delete(const struct change *change)
-{
-    *change->content = (struct wire_content){0};
-    return WIRE_CHECK_HELD;
-}
-
-static enum wire_check_outcome apply_add(const struct change *change)
+static enum wire_check_outcome add(int64_t amount, struct wire_content *content,
+                                   struct wire_writer *room)
 {
     char text[sizeof "-9223372036854775808"];
     int64_t number = 0;
-    if (change->content->exists && !wire_number_parse(change->content->value, &number))
+    if (content->exists && !wire_number_parse(content->value, &number))
         return WIRE_CHECK_NO_NUMBER;
-    if (__builtin_add_overflow(number, change->effect->amount, &number))
+    if (__builtin_add_overflow(number, amount, &number))
         return WIRE_CHECK_OUT_OF_RANGE;
-    wire_writer_clear(change->room);
-    wire_write_raw(change->room,
-                   span_of(text, (size_t)snprintf(text, sizeof text, "%" PRId64, number)));
-    *change->content = (struct wire_content){true, wire_writer_span(change->room)};
+    wire_writer_clear(room);
+    wire_write_raw(room, span_of(text, (size_t)snprintf(text, sizeof text, "%" PRId64, number)));
+    *content = (struct wire_content){true, wire_writer_span(room)};
     return WIRE_CHECK_HELD;
 }
 
+#pragma GCC diagnostic error "-Wswitch-enum" /* in every build, an effect needs its case */
 enum wire_check_outcome wire_effect_apply(const struct wire_effect *effect,
                                           struct wire_content *content, struct wire_writer *room)
 {
-    static enum wire_check_outcome (*const handlers[])(const struct change *) = {
-#define X(NAME, handler, ...) handler,
-        WIRE_EFFECTS(X)
-#undef X
-    };
-    return handlers[effect->kind](&(struct change){effect, content, room});
+    switch (effect->kind) {
+    case WIRE_EFFECT_PUT:
+    case WIRE_EFFECT_DELETE:
+        *content = (struct wire_content){effect->kind == WIRE_EFFECT_PUT, effect->value};
+        break;
+    case WIRE_EFFECT_ADD:
+        return add(effect->amount, content, room);
+    case WIRE_EFFECT_GET:
+    case WIRE_EFFECT_LIVE:
+    case WIRE_EFFECT_SCAN:
+    case WIRE_EFFECT_KINDS:
+        break;
+    }
+    return WIRE_CHECK_HELD;
 }

@@ -1,5 +1,5 @@
 /* The table of effects, the reads and writes of a CHECK (wire/kv/check.h). To add one, append a
- * line, whose position is its number on the wire, and write its handler in wire/kv/effect.c.
+ * line, whose position is its number on the wire, and give it a case in wire_effect_apply.
  *
  *     writes    it may change its key
  *     reads     it needs the old value
@@ -14,13 +14,13 @@
 
 /* clang-format off */
 #define WIRE_EFFECTS(X)                                                                            \
-    /* NAME   handler       writes reads  copies stores answers needs */                           \
-    X(GET,    apply_keep,   false, true,  false, false, true,   0)                                 \
-    X(PUT,    apply_put,    true,  false, false, true,  false,  0)                                 \
-    X(DELETE, apply_delete, true,  false, false, false, false,  0)                                 \
-    X(ADD,    apply_add,    true,  true,  false, false, true,   0) /* an absent key counts as 0 */ \
-    X(LIVE,   apply_keep,   true,  true,  true,  false, false,  0) /* sets the life of a pair */   \
-    X(SCAN,   apply_keep,   false, true,  false, false, true,   WIRE_FEATURE_RANGES) /* a page */
+    /* NAME   writes reads  copies stores answers needs */                                         \
+    X(GET,    false, true,  false, false, true,   0) /* answer the value */                        \
+    X(PUT,    true,  false, false, true,  false,  0) /* set it */                                  \
+    X(DELETE, true,  false, false, false, false,  0) /* remove the key */                          \
+    X(ADD,    true,  true,  false, false, true,   0) /* add to it; no pair counts as 0 */          \
+    X(LIVE,   true,  true,  true,  false, false,  0) /* set the life of a pair */                  \
+    X(SCAN,   false, true,  false, false, true,   WIRE_FEATURE_RANGES) /* answer a page */
 /* clang-format on */
 
 enum wire_effect_kind {

@@ -79,39 +79,22 @@ static bool is_all_text(const struct wire_kv_call *call)
     return wire_kv_is_text(call->key) && (call_values(call->op) == 2 || wire_kv_is_text(call->value));
 }
 
-/* Whether the body of a MOVE has the step RENEW. */
-static bool is_renewal(struct span body)
-{
-    struct wire_reader in = wire_reader_of(body);
-    struct wire_move move;
-    wire_read_array(&in);
-    wire_read_uint(&in, UINT8_MAX);
-    return wire_move_decode(wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX), &move) == WIRE_OK &&
-           move.step == WIRE_MOVE_RENEW;
-}
-
-static bool names_era(struct span body)
-{
-    struct wire_reader in = wire_reader_of(body);
-    struct wire_fill fill = {0};
-    wire_read_array(&in);
-    wire_read_skip(&in, 1);
-    wire_fill_decode(wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX), &fill); /* a bad one is refused later */
-    return wire_fill_names_era(&fill);
-}
-
-/* The features that the operation of a body needs. */
-static uint64_t needs_of(struct span body)
+/* The features that a call needs, apart from its check and its size. */
+static uint64_t needs_of(struct span body, const struct wire_kv_call *call)
 {
     enum wire_kv_op op = wire_kv_op_of(body);
     uint64_t needs = wire_kv_operation(op)->needs;
+    struct wire_move move;
+    struct wire_fill fill;
     if (wire_kv_is_any(body) && wire_kv_is_read(op))
         return 0;
     if (wire_kv_is_any(body) && !wire_kv_has_form(op))
         return needs | WIRE_FEATURE_ANY_BYTES;
-    if (op == WIRE_KV_MOVE && is_renewal(body))
+    if (op == WIRE_KV_MOVE && wire_move_decode(call->value, &move) == WIRE_OK && move.step == WIRE_MOVE_RENEW)
         return WIRE_FEATURE_WAITS;
-    return op == WIRE_KV_FILL && !names_era(body) ? needs | WIRE_FEATURE_RESTORE : needs;
+    const bool is_fill = op == WIRE_KV_FILL && call->value.size <= WIRE_COMMAND_BYTES_MAX &&
+                         wire_fill_decode(call->value, &fill) == WIRE_OK;
+    return is_fill && !wire_fill_names_era(&fill) ? needs | WIRE_FEATURE_RESTORE : needs;
 }
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out)
@@ -264,7 +247,7 @@ enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call
 enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call *call, struct wire_check *check)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    struct wire_kv_call read = {.needs = needs_of(bytes)};
+    struct wire_kv_call read = {0};
     uint32_t values = wire_read_array(&in);
     unsigned code = (unsigned)wire_read_uint(&in, WIRE_KV_ANY | (WIRE_KV_ANY - 1));
     read.op = (enum wire_kv_op)(code & ~(unsigned)WIRE_KV_ANY);
@@ -276,7 +259,7 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         read.value = wire_read_bin(&in, WIRE_LARGE_COMMAND_BYTES_MAX);
         if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
             return WIRE_MALFORMED;
-        read.needs |= bytes.size > WIRE_COMMAND_BYTES_MAX ? WIRE_FEATURE_RANGES : 0;
+        read.needs |= needs_of(bytes, &read) | (bytes.size > WIRE_COMMAND_BYTES_MAX ? WIRE_FEATURE_RANGES : 0);
         read.needs |= wire_kv_has_check(read.op) ? wire_check_needs(check) : 0;
         read.is_optional = (read.needs & WIRE_FEATURE_RANGES) != 0 && wire_kv_is_optional(bytes);
         *call = read;
@@ -299,6 +282,7 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     }
     if (!ok || wire_read_end(&in) != WIRE_OK || ((code & WIRE_KV_ANY) == 0 && !is_all_text(&read)))
         return WIRE_MALFORMED;
+    read.needs |= needs_of(bytes, &read);
     *call = read;
     return WIRE_OK;
 }

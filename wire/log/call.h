@@ -51,6 +51,14 @@ enum {
  * Programs up to commit 744dade refuse such a kind as MALFORMED. */
 enum { WIRE_CALL_FORWARDED = 16 };
 
+/* Who reads a snapshot through the clients' port (SNAPSHOT_ASK). Programs up to commit 8f2b7e6 do not say it. */
+enum wire_snapshot_reader {
+    WIRE_READER_UNNAMED,    /* a peer; or such a program, unless it asks as its backups do */
+    WIRE_READER_BACKUP,     /* its `from` is its `snapshot`, the slot of its pause */
+    WIRE_READER_GUEST,      /* a new disk (server/joiner/guest.h) */
+    WIRE_READER_COMPARISON, /* a tool that compares two replicas */
+};
+
 /* What became of a call (REPLY, RESULT and REFUSED). */
 #define WIRE_STATUSES(X)                                                                           \
     X(OK, "done")                                                                                  \

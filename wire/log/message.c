@@ -1,12 +1,11 @@
 #include "wire/log/message.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "wire/base/codec.h"
 
-/* --- fields: one layout and one printer per kind ------------------------------------------------ */
+/* --- fields: one layout per kind ---------------------------------------------------------------- */
 
 #define code_u8(codec, field) WIRE_CODE_UINT(codec, *(field), UINT8_MAX)
 #define code_u64 wire_code_u64
@@ -129,50 +128,6 @@ static void code_reply(struct wire_codec codec, struct wire_reply_body *reply)
     reply->was_dropped = number != 0 && reply->status == WIRE_STATUS_BUSY;
 }
 
-struct text {
-    char *at;    /* next byte to write */
-    size_t left; /* room, with the NUL */
-};
-
-static void add(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void add(struct text *text, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(text->at, text->left, format, arguments);
-    va_end(arguments);
-    size_t used = size < 0 ? 0 : (size_t)size < text->left ? (size_t)size : text->left - 1;
-    text->at += used;
-    text->left -= used;
-}
-
-#define print_u8(text, value) add(text, "%u", (unsigned)(value))
-#define print_replica(text, value) add(text, "%u", (unsigned)(value))
-#define print_u64(text, value) add(text, "%" PRIu64, value)
-#define print_slot(text, value) add(text, "%" PRIu64, value)
-#define print_flag(text, value) add(text, "%s", (value) ? "yes" : "no")
-#define print_ballot(text, value) add(text, "%" PRIu64 ".%u", (value).round, (value).replica)
-#define print_births(text, value) print_all_births(text, &(value))
-#define print_generations(text, value) print_all_generations(text, &(value))
-#define print_client(text, value) add(text, "right/%u", (value).right)
-#define print_request(text, value) add(text, "%" PRIu64 "/%u", (value).tag, (value).kind)
-#define print_reply(text, value) add(text, "%" PRIu64 "/%u", (value).tag, (value).status)
-#define print_extra print_u8
-#define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
-
-static void print_all_births(struct text *text, const struct wire_births *births)
-{
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->generations[i]);
-}
-
-static void print_all_generations(struct text *text, const struct wire_generations *births)
-{
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->of[i]);
-}
-
 /* --- names -------------------------------------------------------------------------------------- */
 
 char *wire_node_text(uint32_t group, wire_replica replica, char text[WIRE_NODE_TEXT_MAX])
@@ -184,45 +139,19 @@ char *wire_node_text(uint32_t group, wire_replica replica, char text[WIRE_NODE_T
     return text;
 }
 
-const char *wire_role_text(enum wire_role role)
-{
-    static const char *const texts[] = {
+/* Defines the function that returns the text of a LIST's number. */
 #define X(name, text) text,
-        WIRE_ROLES(X)
+#define TEXTS(name, LIST, unknown)                                                                 \
+    const char *wire_##name##_text(enum wire_##name name)                                          \
+    {                                                                                              \
+        static const char *const texts[] = {LIST(X)};                                              \
+        return (unsigned)(name) < sizeof texts / sizeof texts[0] ? texts[name] : (unknown);        \
+    }
+TEXTS(role, WIRE_ROLES, "unknown")
+TEXTS(status, WIRE_STATUSES, "unknown status")
+TEXTS(loss, WIRE_LOSSES, "unknown")
+TEXTS(admin_outcome, WIRE_ADMIN_OUTCOMES, "unknown outcome")
 #undef X
-    };
-    return (unsigned)role < WIRE_ROLE_COUNT ? texts[role] : "unknown";
-}
-
-const char *wire_status_text(enum wire_status status)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_STATUSES(X)
-#undef X
-    };
-    return (unsigned)status < WIRE_STATUS_COUNT ? texts[status] : "unknown status";
-}
-
-const char *wire_loss_text(enum wire_loss loss)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_LOSSES(X)
-#undef X
-    };
-    return (unsigned)loss < WIRE_LOSS_COUNT ? texts[loss] : "unknown";
-}
-
-const char *wire_admin_outcome_text(enum wire_admin_outcome outcome)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_ADMIN_OUTCOMES(X)
-#undef X
-    };
-    return (unsigned)outcome < WIRE_ADMIN_OUTCOME_COUNT ? texts[outcome] : "unknown outcome";
-}
 
 const char *wire_type_text(enum wire_type type)
 {
@@ -244,14 +173,7 @@ bool wire_type_has_payload(enum wire_type type)
     return (unsigned)type < WIRE_MESSAGE_END && has[type];
 }
 
-/* --- one layout and one printer per message -------------------------------------------------------- */
-
-#define F(kind, field) +count_##kind
-#define M(NAME, name, payload)                                                                     \
-    enum { VALUES_##NAME = 0 WIRE_##NAME##_FIELDS(F) };
-WIRE_MESSAGES(M)
-#undef M
-#undef F
+/* --- one layout per message ------------------------------------------------------------------------ */
 
 /* A case of a switch over the type of `message`: F for each field of its `body`. */
 #define CASE(NAME, name, payload)                                                                  \
@@ -261,17 +183,6 @@ WIRE_MESSAGES(M)
         WIRE_##NAME##_FIELDS(F)                                                                    \
         break;                                                                                     \
     }
-
-static void code_fields(struct wire_codec codec, struct wire_message *message)
-{
-    switch (message->type) {
-#define F(kind, field) code_##kind(codec, &body->field);
-        WIRE_MESSAGES(CASE)
-#undef F
-    default:
-        break;
-    }
-}
 
 /* The sender and the fields of the type. */
 static void code_message(struct wire_codec codec, struct wire_message *message)
@@ -288,16 +199,22 @@ static void code_message(struct wire_codec codec, struct wire_message *message)
     else if (message->type == WIRE_MESSAGE_REPLY)
         code_reply(codec, &message->reply);
     else
-        code_fields(codec, message);
+        switch (message->type) {
+#define F(kind, field) code_##kind(codec, &body->field);
+            WIRE_MESSAGES(CASE)
+#undef F
+        default:
+            break;
+        }
 }
 
 static uint32_t value_count(enum wire_type type)
 {
-    static const uint32_t counts[] = {0,
-#define M(NAME, name, payload) VALUES_##NAME,
-                                      WIRE_MESSAGES(M)
+#define F(kind, field) +count_##kind
+#define M(NAME, name, payload) 0 WIRE_##NAME##_FIELDS(F),
+    static const uint32_t counts[] = {0, WIRE_MESSAGES(M)};
 #undef M
-    };
+#undef F
     return type == WIRE_MESSAGE_REQUEST ? count_request : type == WIRE_MESSAGE_REPLY ? count_reply : counts[type];
 }
 
@@ -316,27 +233,17 @@ static void encode(const struct wire_message *message, uint64_t extra, struct wi
 
 /* Servers up to commit 8f2b7e6 take a client for a backup if its `from` is its `snapshot`. So the other readers send them a
  * lower `from`, which asks for the same snapshot. */
-static void encode_snapshot_ask(struct wire_message message, struct wire_writer *out)
-{
-    struct wire_snapshot_ask_body *ask = &message.snapshot_ask;
-    ask->from -= ask->reader > WIRE_READER_BACKUP && ask->from == ask->snapshot && ask->from > 1;
-    encode(&message, ask->reader, out);
-}
-
-static void decode_snapshot_reader(struct wire_message *message, uint64_t extra)
-{
-    struct wire_snapshot_ask_body *ask = &message->snapshot_ask;
-    const bool is_old_backup = extra == 0 && message->sender.role == WIRE_ROLE_CLIENT && ask->from == ask->snapshot;
-    ask->reader = is_old_backup ? WIRE_READER_BACKUP : (uint8_t)extra;
-}
-
 void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
 {
     assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
-    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK)
-        encode_snapshot_ask(*message, out);
-    else
+    if (message->type != WIRE_MESSAGE_SNAPSHOT_ASK) {
         encode(message, 0, out);
+        return;
+    }
+    struct wire_message sent = *message;
+    struct wire_snapshot_ask_body *ask = &sent.snapshot_ask;
+    ask->from -= ask->reader > WIRE_READER_BACKUP && ask->from == ask->snapshot && ask->from > 1;
+    encode(&sent, ask->reader, out);
 }
 
 /* The first four of the `count` values behind the fields, if they are numbers. The others are a later version's. */
@@ -350,9 +257,12 @@ static void decode_added(struct wire_reader *in, uint32_t count, struct wire_mes
     message->sender.stamp = (uint32_t)added[0];
     message->sender.incarnation = (wire_incarnation)added[1];
     message->sender.founded = added[2];
-    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK)
-        decode_snapshot_reader(message, added[3]);
     wire_read_skip(in, count);
+    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK) {
+        struct wire_snapshot_ask_body *ask = &message->snapshot_ask;
+        const bool asks_as_backup = message->sender.role == WIRE_ROLE_CLIENT && ask->from == ask->snapshot;
+        ask->reader = added[3] == 0 && asks_as_backup ? WIRE_READER_BACKUP : (uint8_t)added[3];
+    }
 }
 
 enum wire_error wire_message_decode(struct span head, struct wire_message *message)
@@ -371,24 +281,4 @@ enum wire_error wire_message_decode(struct span head, struct wire_message *messa
         return WIRE_MALFORMED;
     *message = read;
     return WIRE_OK;
-}
-
-char *wire_message_print(const struct wire_message *message, char *out, size_t size)
-{
-    struct text text = {.at = out, .left = size};
-    assert(size > 0);
-    out[0] = '\0';
-    add(&text, "%s", wire_type_text(message->type));
-    switch (message->type) {
-#define F(kind, field)                                                                             \
-    add(&text, " " #field "=");                                                                    \
-    print_##kind(&text, body->field);
-        WIRE_MESSAGES(CASE)
-#undef F
-    default:
-        break;
-    }
-    if (message->payload != NULL)
-        add(&text, " +%zu bytes", message->payload->size);
-    return out;
 }

@@ -15,8 +15,8 @@
  * fields: those at the end that are 0 are left out. `extra` holds a field that a type has got since its release. So give
  * a new meaning a field of its own there, and no code within an old field.
  *
- * To add a message, add a line to WIRE_MESSAGES and its fields: struct, encoder, decoder, printer
- * and the fuzzer's generator follow from it. */
+ * To add a message, add a line to WIRE_MESSAGES and its fields: struct, encoder and decoder follow from it, and
+ * so do the tests' printer and generator. */
 #ifndef MADKV_WIRE_MESSAGE_H
 #define MADKV_WIRE_MESSAGE_H
 
@@ -124,7 +124,7 @@ struct wire_client {
     uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
 };
 
-/* Field kinds: (kind) -> C type, reader, writer and printer in message.c. */
+/* Field kinds: (kind) -> C type, and a layout in message.c. */
 #define WIRE_TYPE_u8 uint8_t
 #define WIRE_TYPE_u64 uint64_t
 #define WIRE_TYPE_flag bool
@@ -697,14 +697,6 @@ enum wire_verdict {
     WIRE_VERDICT_OLD_LOG,      /* the candidate's log is not as new as the one here (Raft) */
 };
 
-/* Who reads a snapshot through the clients' port (SNAPSHOT_ASK). Programs up to commit 8f2b7e6 do not say it. */
-enum wire_snapshot_reader {
-    WIRE_READER_UNNAMED,    /* a peer; or such a program, unless it asks as its backups do */
-    WIRE_READER_BACKUP,     /* its `from` is its `snapshot`, the slot of its pause */
-    WIRE_READER_GUEST,      /* a new disk (server/joiner/guest.h) */
-    WIRE_READER_COMPARISON, /* a tool that compares two replicas */
-};
-
 /* Whether a replica's disk votes (HEARD.standing). */
 enum wire_standing {
     WIRE_STANDING_VOTES,    /* it does */
@@ -795,9 +787,6 @@ void wire_message_encode(const struct wire_message *message, struct wire_writer 
 /* Reads a head. On WIRE_OK *message is filled but for its payload, which is NULL; on WIRE_MALFORMED
  * it is untouched. Never allocates, never reads past the span. */
 enum wire_error wire_message_decode(struct span head, struct wire_message *message);
-
-/* One line for people, at most `size` bytes with its NUL. Returns text. */
-char *wire_message_print(const struct wire_message *message, char *text, size_t size);
 
 /* Gives up the payload. */
 static inline void wire_message_clear(struct wire_message *message)

@@ -205,6 +205,7 @@ TEST(test_guest_gives_up_if_it_refuses_the_snapshots_of_all_peers)
         guest_wake(guest, now, &out);
         for (size_t i = 0, count = out.count; i < count; i++) {
             if (out.effects[i].kind == SMR_SEND) {
+                ck_assert_int_eq(out.effects[i].message.snapshot_ask.reader, WIRE_READER_GUEST);
                 send_bad_snapshot(guest, now, out.effects[i].to_replica, &out);
                 sent++;
             }

@@ -208,8 +208,8 @@ TEST(test_leased_key_in_a_locked_range_is_renewed_and_not_seen_to_expire)
     two_effect(SOURCE, (struct wire_effect){.kind = WIRE_EFFECT_PUT, .key = key, .life = 100});
     scan(b_to_y(0, false));
     ck_assert_int_eq(prepare(1), WIRE_STATUS_OK);
-    with_effect((struct wire_effect){
-        .kind = WIRE_EFFECT_LIVE, .key = key, .renews = true, .life = 200});
+    with_effect(
+        (struct wire_effect){.kind = WIRE_EFFECT_LIVE, .key = key, .renews = true, .life = 200});
     check.guards[check.guard_count++] = (struct wire_guard){.kind = WIRE_GUARD_PRESENT, .key = key};
     ck_assert_int_eq(outcome_of_run(), WIRE_CHECK_HELD);
     two_end(1);

@@ -1,5 +1,5 @@
 unit_smr = executable('unit-smr', files(
-  'stand.c', 'counting_machine.c',
+  'stand.c', 'counting_machine.c', '../support/print.c',
   'test_api.c', 'test_api_backup.c', 'test_api_lease.c', 'test_api_limits.c', 'test_api_parts.c', 'test_api_repeat.c', 'test_links.c',
   'test_electorate.c', 'test_events.c', 'test_evidence.c', 'test_features.c', 'test_applier.c', 'test_checkpoint.c', 'test_chores.c', 'test_compare.c', 'test_doubt.c', 'test_held.c', 'test_image.c', 'test_incarnation.c', 'test_memory_cut.c', 'test_memory_base.c', 'test_memory_log.c',
   'api/test_fair.c', 'api/test_queue.c', 'test_budget.c', 'test_clones.c', 'test_only_voter.c', 'test_room.c',

@@ -5,6 +5,7 @@
 #include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/paxos/proposer.h"
+#include "tests/unit/support/print.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
 #include "wire/base/figures.h"

@@ -10,6 +10,7 @@
 #include "tests/unit/support/notes.h"
 #include "tests/unit/support/access.h"
 #include "tests/unit/support/plans.h"
+#include "tests/unit/support/print.h"
 #include "tests/unit/support/restores.h"
 #include "tests/unit/support/shapes.h"
 #include "wire/log/batch.h"

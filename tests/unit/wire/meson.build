@@ -7,6 +7,8 @@ unit_wire = executable('unit-wire', files(
   link_args: '-Wl,--wrap=wire_calloc') # test_hostile.c watches what decoders allocate
 test('unit-wire', unit_wire, timeout: 300, priority: 1)
 
+test('effect_table', find_program('effect_test.py'))
+
 # It has its own clock and name server.
 test('unit-names', executable('unit-names', 'test_names.c', dependencies: [support_dep, check_dep],
                               link_args: '-Wl,--wrap=getaddrinfo,--wrap=clock_gettime'))

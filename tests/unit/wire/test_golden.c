@@ -6,6 +6,7 @@
 #include "tests/unit/support/test.h"
 #include "wire/log/batch.h"
 #include "wire/base/hash.h"
+#include "wire/kv/check.h"
 #include "wire/kv/kv.h"
 #include "wire/cluster/map.h"
 #include "wire/log/journal.h"
@@ -56,6 +57,97 @@ TEST(test_golden_message)
     wire_message_encode(&message, &out);
     assert_bytes(wire_writer_span(&out),
                  "9d0501cf112233445566778801020201cd012c04ce0001117002cf0000000100000000cc80");
+    wire_writer_free(&out);
+}
+
+/* Returns the message as its receiver has it. */
+static struct wire_message assert_head(struct wire_message message, const char *expected)
+{
+    struct wire_writer out = {0};
+    wire_message_encode(&message, &out);
+    assert_bytes(wire_writer_span(&out), expected);
+    ck_assert_int_eq(wire_message_decode(wire_writer_span(&out), &message), WIRE_OK);
+    wire_writer_free(&out);
+    return message;
+}
+
+#define REQUEST(expected, ...)                                                                     \
+    assert_head((struct wire_message){WIRE_MESSAGE_REQUEST, .request = {.tag = 1, __VA_ARGS__}},   \
+                expected)                                                                          \
+        .request
+#define REPLY(expected, ...)                                                                       \
+    assert_head((struct wire_message){WIRE_MESSAGE_REPLY,                                          \
+                                      .reply = {1, {3, 2}, .leader = 2, __VA_ARGS__}},             \
+                expected)                                                                          \
+        .reply
+
+TEST(test_golden_request)
+{
+    struct wire_request_body read =
+        REQUEST("9e1e01000000000000000100020403", .session = 2, .number = 4, .lowest = 3);
+    ck_assert(read.number == 4 && read.lowest == 3 && read.gap == 0 && read.known_round == 0);
+    read = REQUEST("9e1e010000000000000001000204cf8100000000000003", .session = 2, .number = 4,
+                   .lowest = 3, .gap = 1);
+    ck_assert(read.lowest == 3 && read.gap == 1);
+    const struct wire_message forward = {WIRE_MESSAGE_FORWARD, .forward = {1, .request = read}};
+    read = assert_head(forward, "dc001562010000000000000001c400c40000c2c20001000204cf8100000000000003")
+               .forward.request;
+    ck_assert(read.lowest == 3 && read.gap == 1);
+    read = REQUEST("9e1e010000000000000001cc90000502", .known_round = 5, .known_replica = 2,
+                   .kind = WIRE_CALL_LEADER | WIRE_CALL_FORWARDED);
+    ck_assert(read.known_round == 5 && read.known_replica == 2);
+    ck_assert(read.number == 0 && read.lowest == 0);
+}
+
+TEST(test_golden_reply)
+{
+    ck_assert_uint_eq(REPLY("9f1f0100000000000000010002030209", .session = 9).session, 9);
+    ck_assert_uint_eq(REPLY("9f1f0100000000000000010002030209", .slot = 9).slot, 9);
+    ck_assert(REPLY("9f1f0100000000000000010002030201", .serves = true).serves);
+    struct wire_reply_body read = REPLY("9f1f0100000000000000010002030201", .spreads = true);
+    ck_assert(read.spreads && !read.is_for_leader && !read.was_dropped && !read.is_forwarded);
+    const struct wire_message back = {WIRE_MESSAGE_FORWARDED, .forwarded = {1, .reply = read}};
+    read = assert_head(back, "dc001663010000000000000001c400c40000c2c200010002030201").forwarded.reply;
+    ck_assert(read.spreads);
+    read = REPLY("9f1f0100000000000000010102030201", .status = WIRE_STATUS_NOT_LEADER,
+                 .is_for_leader = true);
+    ck_assert(read.is_for_leader && !read.spreads && !read.serves && !read.was_dropped);
+    read = REPLY("9f1f010000000000000001cc8202030201", .status = WIRE_STATUS_BUSY,
+                 .was_dropped = true, .is_forwarded = true);
+    ck_assert(read.status == WIRE_STATUS_BUSY && read.is_forwarded && read.was_dropped);
+    ck_assert(!read.spreads && !read.is_for_leader);
+}
+
+/* A peer of commit d6bf024 refuses added numbers. A later released server skips a guest's four, and
+ * knows it by its lower `from`. */
+TEST(test_golden_snapshot_ask)
+{
+    struct wire_message ask = {WIRE_MESSAGE_SNAPSHOT_ASK, .sender.role = WIRE_ROLE_LEARNER,
+                               .snapshot_ask = {.peer = 1, .from = 5, .snapshot = 5}};
+    ck_assert_int_eq(assert_head(ask, "9e270100000400000000010505c200").snapshot_ask.reader,
+                     WIRE_READER_UNNAMED);
+    ask.sender.role = WIRE_ROLE_CLIENT;
+    ck_assert_int_eq(assert_head(ask, "9e270100000000000000010505c200").snapshot_ask.reader,
+                     WIRE_READER_BACKUP);
+    ask.snapshot_ask.reader = WIRE_READER_GUEST;
+    ask = assert_head(ask, "dc0012270100000000000000010405c20000000002");
+    ck_assert_int_eq(ask.snapshot_ask.reader, WIRE_READER_GUEST);
+}
+
+TEST(test_golden_renewal)
+{
+    static struct wire_check check = {.effect_count = 1};
+    struct wire_writer out = {0};
+    check.effects[0] =
+        (struct wire_effect){WIRE_EFFECT_LIVE, span_text("k"), .life = 7, .renews = true};
+    wire_check_encode(&check, &out);
+    assert_bytes(wire_writer_span(&out), "92909504c4016bc400cf800000000000000007");
+    for (int kind = WIRE_EFFECT_ADD; kind <= WIRE_EFFECT_LIVE; kind++) {
+        out.data[3] = (uint8_t)kind;
+        ck_assert_int_eq(wire_check_decode(wire_writer_span(&out), &check), WIRE_OK);
+        ck_assert(check.effects[0].renews == (kind == WIRE_EFFECT_LIVE));
+        ck_assert(check.effects[0].amount == INT64_MIN);
+    }
     wire_writer_free(&out);
 }
 

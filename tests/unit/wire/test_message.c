@@ -1,3 +1,4 @@
+#include "tests/unit/support/print.h"
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
 

@@ -283,9 +283,10 @@ TEST(test_large_reads_wait_while_answers_do_not_leave)
 
 static void forward(uint64_t tag, uint8_t kind)
 {
-    feed(FROM(
-        ACCEPTOR, 0, FORWARD, .payload = text_buf("q"),
-        .forward = {.peer = 1, .caller = {.size = 1}, .request = {.tag = tag, .kind = kind, .number = LARGE}}));
+    feed(FROM(ACCEPTOR, 0, FORWARD, .payload = text_buf("q"),
+              .forward = {.peer = 1,
+                          .caller = {.size = 1},
+                          .request = {.tag = tag, .kind = kind, .number = LARGE}}));
 }
 
 /* An older follower sends no receipts. */
