@@ -11,7 +11,7 @@ OVERLOAD_MUTANTS: list[tuple[str, ...]] = [
     ("overload: call begins just before its timeout", QUEUE, "queued->timeout - now <", "queued->timeout + now <",
      "unit-smr"),
     ("overload: copy of a read gets the old answer", REPEAT, "call->copy_tag = request->message",
-     "call->client_tag = call->copy_tag = request->message", "unit-smr"),
+     "call->request.tag = call->copy_tag = request->message", "unit-smr"),
     ("overload: stuck group counts as busy", QUEUE, "now - ended_at < PROGRESS_WITHIN", "now > 0", "unit-smr"),
     ("overload: missing call is not in doubt", INQUIRY, "? REQUEST_FATE_INVITED : fate;",
      "? REQUEST_FATE_INVITED : fate; sends_note_moved(&request->sends);", "unit-client"),
