@@ -32,8 +32,9 @@ FORMAT = int(re.search(r"#define WIRE_FORMAT (\d+)", _header())[1])
 # {type: [(kind, name)]}, as the WIRE_<TYPE>_FIELDS of the header.
 FIELDS = {name: re.findall(r"F\((\w+), (\w+)\)", body) for name, body in
           re.findall(r"#define WIRE_([A-Z_]+)_FIELDS\(F\)((?:.*\\\n)*.*)", _header())}
-# Several of its fields share a number on the wire: see code_request in wire/log/message.c.
+# Several fields of these two share a number on the wire: see code_request and code_reply in wire/log/message.c.
 FIELDS["REQUEST"] = [("u64", "tag"), ("u8", "kind"), ("u64", "session"), ("u64", "number"), ("u64", "lowest")]
+FIELDS["REPLY"] = [("u64", "tag"), ("u8", "status"), ("replica", "leader"), ("ballot", "ballot"), ("u64", "session")]
 assert TYPES["ASK"] == 1 and ROLES["CLIENT"] == 0 and TYPES.keys() <= FIELDS.keys()
 
 
