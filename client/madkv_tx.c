@@ -28,6 +28,7 @@ struct madkv_tx {
 static enum madkv_tx_status lack_memory(struct madkv_tx *tx)
 {
     tx->state.problem = memcpy(tx->problem, HANDLE_NO_MEMORY, sizeof HANDLE_NO_MEMORY);
+    tx->reason = CLIENT_REASON_NO_MEMORY;
     return tx->error = MADKV_TX_HUNG_UP;
 }
 
@@ -55,7 +56,7 @@ static void show_call(struct madkv_tx *tx, const struct tx_step *step)
     wire_write_uint(&tx->request, step->call.op);
     wire_write_uint(&tx->request, (uint64_t)step->call.timeout);
     wire_write_uint(&tx->request, step->call.may_wait);
-    wire_write_uint(&tx->request, tx->is_merged && check != NULL && wire_check_needs_ranges(check));
+    wire_write_uint(&tx->request, tx->is_merged && check != NULL && wire_check_needs(check) != 0);
     wire_write_bin(&tx->request, step->call.key);
     wire_write_bin(&tx->request, step->call.value);
     tx->state.request = handle_bytes(wire_writer_span(&tx->request));
@@ -238,7 +239,7 @@ enum madkv_tx_status madkv_tx_put(struct madkv_tx *tx, const void *key, size_t k
                                   const void *value, size_t value_size, uint64_t life_ms)
 {
     return write_key(tx, &(struct wire_effect){WIRE_EFFECT_PUT, span_of(key, key_size),
-                                               span_of(value, value_size), 0, life_ms});
+                                               span_of(value, value_size), .life = life_ms});
 }
 
 enum madkv_tx_status madkv_tx_delete(struct madkv_tx *tx, const void *key, size_t key_size)
@@ -251,7 +252,7 @@ enum madkv_tx_status madkv_tx_add(struct madkv_tx *tx, const void *key, size_t k
                                   int64_t amount, uint64_t life_ms)
 {
     return write_key(tx, &(struct wire_effect){WIRE_EFFECT_ADD, span_of(key, key_size),
-                                               span_of(NULL, 0), amount, life_ms});
+                                               .amount = amount, .life = life_ms});
 }
 
 enum madkv_tx_status madkv_tx_require(struct madkv_tx *tx, const struct madkv_guard *guards,
@@ -361,6 +362,7 @@ enum madkv_tx_status madkv_transact(struct madkv *kv, madkv_tx_function *functio
     enum madkv_tx_status status = MADKV_TX_CONFLICT;
     if (tx == NULL) {
         handle_invalid(kv, HANDLE_NO_MEMORY);
+        kv->reason = CLIENT_REASON_NO_MEMORY;
         return MADKV_TX_HUNG_UP;
     }
     tx->kv = kv;

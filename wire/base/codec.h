@@ -64,6 +64,19 @@ static inline void wire_code_birth(struct wire_codec codec, struct wire_birth *b
     wire_code_u64(codec, &birth->nonce);
 }
 
+/* Requests and entries carry a write's gap in the top byte of `lowest`, whose top bit is then set.
+ * Programs without the feature HOT_KEYS refuse such a value, whereas they would ignore another field. */
+static inline void wire_code_lowest(struct wire_codec codec, uint64_t *lowest, uint8_t *gap)
+{
+    enum { SHIFT = 56, MARK = 128 };
+    uint64_t both = codec.reads ? 0 : *lowest | (uint64_t)(*gap == 0 ? 0 : MARK | *gap) << SHIFT;
+    wire_code_u64(codec, &both);
+    if (!codec.reads)
+        return;
+    *gap = (both >> SHIFT ^ MARK) < WIRE_SESSION_WINDOW ? (uint8_t)(both >> SHIFT ^ MARK) : 0;
+    *lowest = *gap == 0 ? both : both & (((uint64_t)1 << SHIFT) - 1);
+}
+
 /* A number that is always the same. */
 static inline void wire_code_tag(struct wire_codec codec, uint64_t tag)
 {
@@ -160,6 +173,18 @@ void wire_code_skip(struct wire_codec codec, uint32_t count);
             return WIRE_MALFORMED;                                                                 \
         *the_##tag = read;                                                                         \
         return WIRE_OK;                                                                            \
+    }
+
+/* For a struct that owns memory: WIRE_MALFORMED frees it, by `tag`_free. */
+#define WIRE_OWNING_DECODER(name, tag, code)                                                       \
+    enum wire_error name(struct span bytes, struct tag *the_##tag)                                 \
+    {                                                                                              \
+        struct wire_reader in = wire_reader_of(bytes);                                             \
+        *the_##tag = (struct tag){0};                                                              \
+        code(wire_reading(&in), the_##tag);                                                        \
+        if (wire_read_end(&in) != WIRE_OK)                                                         \
+            tag##_free(the_##tag);                                                                 \
+        return wire_read_end(&in);                                                                 \
     }
 
 /* Defines a function that reads the next item of a list, and returns false if the list has ended or

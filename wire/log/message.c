@@ -1,12 +1,11 @@
 #include "wire/log/message.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "wire/base/codec.h"
 
-/* --- fields: one layout and one printer per kind ------------------------------------------------ */
+/* --- fields: one layout per kind ---------------------------------------------------------------- */
 
 #define code_u8(codec, field) WIRE_CODE_UINT(codec, *(field), UINT8_MAX)
 #define code_u64 wire_code_u64
@@ -14,6 +13,7 @@
 #define code_slot(codec, field) WIRE_CODE_UINT(codec, *(field), UINT64_MAX / 2)
 #define code_replica code_u8
 #define code_flag wire_code_bool
+#define code_extra(codec, field) (void)(field) /* it comes last: see encode */
 
 /* How many msgpack values a field takes. */
 #define count_u8 1
@@ -25,6 +25,9 @@
 #define count_births (2 * WIRE_REPLICA_COUNT_MAX)
 #define count_generations WIRE_REPLICA_COUNT_MAX
 #define count_client 6
+#define count_request 5
+#define count_reply 6
+#define count_extra 0
 #define count_electorate WIRE_ELECTORATE_VALUES
 
 enum {
@@ -88,45 +91,41 @@ static void code_client(struct wire_codec codec, struct wire_client *client)
     code_u64(codec, &client->salt);
 }
 
-struct text {
-    char *at;    /* next byte to write */
-    size_t left; /* room, with the NUL */
-};
-
-static void add(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void add(struct text *text, const char *format, ...)
+/* A question for the leader has its ballot in the places of `number` and `lowest`. */
+static void code_request(struct wire_codec codec, struct wire_request_body *request)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(text->at, text->left, format, arguments);
-    va_end(arguments);
-    size_t used = size < 0 ? 0 : (size_t)size < text->left ? (size_t)size : text->left - 1;
-    text->at += used;
-    text->left -= used;
+    code_u64(codec, &request->tag);
+    code_u8(codec, &request->kind);
+    code_u64(codec, &request->session);
+    const bool asks = (request->kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT | WIRE_CALL_FORWARDED)) == WIRE_CALL_LEADER;
+    code_u64(codec, asks ? &request->known_round : &request->number);
+    if (asks)
+        WIRE_CODE_UINT(codec, request->known_replica, UINT64_MAX);
+    else
+        wire_code_lowest(codec, &request->lowest, &request->gap);
 }
 
-#define print_u8(text, value) add(text, "%u", (unsigned)(value))
-#define print_replica(text, value) add(text, "%u", (unsigned)(value))
-#define print_u64(text, value) add(text, "%" PRIu64, value)
-#define print_slot(text, value) add(text, "%" PRIu64, value)
-#define print_flag(text, value) add(text, "%s", (value) ? "yes" : "no")
-#define print_ballot(text, value) add(text, "%" PRIu64 ".%u", (value).round, (value).replica)
-#define print_births(text, value) print_all_births(text, &(value))
-#define print_generations(text, value) print_all_generations(text, &(value))
-#define print_client(text, value) add(text, "right/%u", (value).right)
-#define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
-
-static void print_all_births(struct text *text, const struct wire_births *births)
+/* One number holds the field that the call's kind and the status have. A reply does not name that kind, so the reader
+ * sets each field that the status allows. */
+static void code_reply(struct wire_codec codec, struct wire_reply_body *reply)
 {
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->generations[i]);
-}
-
-static void print_all_generations(struct text *text, const struct wire_generations *births)
-{
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->of[i]);
+    enum { FORWARDED = 128 };
+    const bool flag = reply->spreads || reply->serves || reply->is_for_leader || reply->was_dropped;
+    uint64_t number = reply->session != 0 ? reply->session : reply->slot != 0 ? reply->slot : flag;
+    uint8_t status = reply->status | (reply->is_forwarded ? FORWARDED : 0);
+    code_u64(codec, &reply->tag);
+    code_u8(codec, &status);
+    code_replica(codec, &reply->leader);
+    code_ballot(codec, &reply->ballot);
+    code_u64(codec, &number);
+    if (!codec.reads)
+        return;
+    reply->status = status & ~FORWARDED;
+    reply->is_forwarded = reply->status != status;
+    reply->session = reply->slot = number;
+    reply->spreads = reply->serves = number != 0 && reply->status == WIRE_STATUS_OK;
+    reply->is_for_leader = number != 0 && reply->status == WIRE_STATUS_NOT_LEADER;
+    reply->was_dropped = number != 0 && reply->status == WIRE_STATUS_BUSY;
 }
 
 /* --- names -------------------------------------------------------------------------------------- */
@@ -140,45 +139,19 @@ char *wire_node_text(uint32_t group, wire_replica replica, char text[WIRE_NODE_T
     return text;
 }
 
-const char *wire_role_text(enum wire_role role)
-{
-    static const char *const texts[] = {
+/* Defines the function that returns the text of a LIST's number. */
 #define X(name, text) text,
-        WIRE_ROLES(X)
+#define TEXTS(name, LIST, unknown)                                                                 \
+    const char *wire_##name##_text(enum wire_##name name)                                          \
+    {                                                                                              \
+        static const char *const texts[] = {LIST(X)};                                              \
+        return (unsigned)(name) < sizeof texts / sizeof texts[0] ? texts[name] : (unknown);        \
+    }
+TEXTS(role, WIRE_ROLES, "unknown")
+TEXTS(status, WIRE_STATUSES, "unknown status")
+TEXTS(loss, WIRE_LOSSES, "unknown")
+TEXTS(admin_outcome, WIRE_ADMIN_OUTCOMES, "unknown outcome")
 #undef X
-    };
-    return (unsigned)role < WIRE_ROLE_COUNT ? texts[role] : "unknown";
-}
-
-const char *wire_status_text(enum wire_status status)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_STATUSES(X)
-#undef X
-    };
-    return (unsigned)status < WIRE_STATUS_COUNT ? texts[status] : "unknown status";
-}
-
-const char *wire_loss_text(enum wire_loss loss)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_LOSSES(X)
-#undef X
-    };
-    return (unsigned)loss < WIRE_LOSS_COUNT ? texts[loss] : "unknown";
-}
-
-const char *wire_admin_outcome_text(enum wire_admin_outcome outcome)
-{
-    static const char *const texts[] = {
-#define X(name, text) text,
-        WIRE_ADMIN_OUTCOMES(X)
-#undef X
-    };
-    return (unsigned)outcome < WIRE_ADMIN_OUTCOME_COUNT ? texts[outcome] : "unknown outcome";
-}
 
 const char *wire_type_text(enum wire_type type)
 {
@@ -200,14 +173,7 @@ bool wire_type_has_payload(enum wire_type type)
     return (unsigned)type < WIRE_MESSAGE_END && has[type];
 }
 
-/* --- one layout and one printer per message -------------------------------------------------------- */
-
-#define F(kind, field) +count_##kind
-#define M(NAME, name, payload)                                                                     \
-    enum { VALUES_##NAME = 0 WIRE_##NAME##_FIELDS(F) };
-WIRE_MESSAGES(M)
-#undef M
-#undef F
+/* --- one layout per message ------------------------------------------------------------------------ */
 
 /* A case of a switch over the type of `message`: F for each field of its `body`. */
 #define CASE(NAME, name, payload)                                                                  \
@@ -228,53 +194,75 @@ static void code_message(struct wire_codec codec, struct wire_message *message)
     code_replica(codec, &sender->replica);
     wire_code_birth(codec, &sender->birth);
     wire_code_u64(codec, &sender->start);
-    switch (message->type) {
+    if (message->type == WIRE_MESSAGE_REQUEST)
+        code_request(codec, &message->request);
+    else if (message->type == WIRE_MESSAGE_REPLY)
+        code_reply(codec, &message->reply);
+    else
+        switch (message->type) {
 #define F(kind, field) code_##kind(codec, &body->field);
-        WIRE_MESSAGES(CASE)
+            WIRE_MESSAGES(CASE)
 #undef F
-    default:
-        break;
-    }
+        default:
+            break;
+        }
 }
 
 static uint32_t value_count(enum wire_type type)
 {
-    static const uint32_t counts[] = {0,
-#define M(NAME, name, payload) VALUES_##NAME,
-                                      WIRE_MESSAGES(M)
+#define F(kind, field) +count_##kind
+#define M(NAME, name, payload) 0 WIRE_##NAME##_FIELDS(F),
+    static const uint32_t counts[] = {0, WIRE_MESSAGES(M)};
 #undef M
-    };
-    return counts[type];
+#undef F
+    return type == WIRE_MESSAGE_REQUEST ? count_request : type == WIRE_MESSAGE_REPLY ? count_reply : counts[type];
 }
 
-void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
+static void encode(const struct wire_message *message, uint64_t extra, struct wire_writer *out)
 {
-    assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
     const struct wire_sender *sender = &message->sender;
-    uint32_t added = sender->founded != 0 ? 3 : sender->incarnation != 0 ? 2 : sender->stamp != 0;
-    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + added);
+    const uint64_t added[] = {sender->stamp, sender->incarnation, sender->founded, extra};
+    const uint32_t count = extra != 0 ? 4 : sender->founded != 0 ? 3 : sender->incarnation != 0 ? 2 : sender->stamp != 0;
+    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + count);
     wire_write_uint(out, message->type);
     wire_write_uint(out, WIRE_FORMAT);
     code_message(wire_writing(out), (struct wire_message *)message);
-    if (added >= 1)
-        wire_write_uint(out, message->sender.stamp);
-    if (added >= 2)
-        wire_write_uint(out, message->sender.incarnation);
-    if (added >= 3)
-        wire_write_uint(out, message->sender.founded);
+    for (uint32_t i = 0; i < count; i++)
+        wire_write_uint(out, added[i]);
 }
 
-/* The first three of the `count` values behind the fields, if they are numbers. The others are a later version's. */
-static void decode_added(struct wire_reader *in, uint32_t count, struct wire_sender *sender)
+/* Servers up to commit 8f2b7e6 take a client for a backup if its `from` is its `snapshot`. So the other readers send them a
+ * lower `from`, which asks for the same snapshot. */
+void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
 {
-    struct wire_reader added = *in;
-    uint32_t stamp = count < 1 ? 0 : (uint32_t)wire_read_uint(&added, UINT32_MAX);
-    sender->stamp = added.bad ? 0 : stamp;
-    wire_incarnation incarnation = count < 2 ? 0 : (wire_incarnation)wire_read_uint(&added, UINT16_MAX);
-    sender->incarnation = added.bad ? 0 : incarnation;
-    uint64_t founded = count < 3 ? 0 : wire_read_uint(&added, UINT64_MAX);
-    sender->founded = added.bad ? 0 : founded;
+    assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
+    if (message->type != WIRE_MESSAGE_SNAPSHOT_ASK) {
+        encode(message, 0, out);
+        return;
+    }
+    struct wire_message sent = *message;
+    struct wire_snapshot_ask_body *ask = &sent.snapshot_ask;
+    ask->from -= ask->reader > WIRE_READER_BACKUP && ask->from == ask->snapshot && ask->from > 1;
+    encode(&sent, ask->reader, out);
+}
+
+/* The first four of the `count` values behind the fields, if they are numbers. The others are a later version's. */
+static void decode_added(struct wire_reader *in, uint32_t count, struct wire_message *message)
+{
+    static const uint64_t limits[] = {UINT32_MAX, UINT16_MAX, UINT64_MAX, UINT8_MAX};
+    uint64_t added[4] = {0};
+    struct wire_reader numbers = *in;
+    for (uint32_t i = 0; i < count && i < 4 && !numbers.bad; i++)
+        added[i] = wire_read_uint(&numbers, limits[i]);
+    message->sender.stamp = (uint32_t)added[0];
+    message->sender.incarnation = (wire_incarnation)added[1];
+    message->sender.founded = added[2];
     wire_read_skip(in, count);
+    if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK) {
+        struct wire_snapshot_ask_body *ask = &message->snapshot_ask;
+        const bool asks_as_backup = message->sender.role == WIRE_ROLE_CLIENT && ask->from == ask->snapshot;
+        ask->reader = added[3] == 0 && asks_as_backup ? WIRE_READER_BACKUP : (uint8_t)added[3];
+    }
 }
 
 enum wire_error wire_message_decode(struct span head, struct wire_message *message)
@@ -288,29 +276,9 @@ enum wire_error wire_message_decode(struct span head, struct wire_message *messa
         values < HEAD_FIELDS + value_count(read.type))
         return WIRE_MALFORMED;
     code_message(wire_reading(&in), &read);
-    decode_added(&in, values - HEAD_FIELDS - value_count(read.type), &read.sender);
+    decode_added(&in, values - HEAD_FIELDS - value_count(read.type), &read);
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
     *message = read;
     return WIRE_OK;
-}
-
-char *wire_message_print(const struct wire_message *message, char *out, size_t size)
-{
-    struct text text = {.at = out, .left = size};
-    assert(size > 0);
-    out[0] = '\0';
-    add(&text, "%s", wire_type_text(message->type));
-    switch (message->type) {
-#define F(kind, field)                                                                             \
-    add(&text, " " #field "=");                                                                    \
-    print_##kind(&text, body->field);
-        WIRE_MESSAGES(CASE)
-#undef F
-    default:
-        break;
-    }
-    if (message->payload != NULL)
-        add(&text, " +%zu bytes", message->payload->size);
-    return out;
 }
