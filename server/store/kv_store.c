@@ -11,7 +11,7 @@ enum {
      * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
     CHANGE_BYTES_MIN = 1536,
     /* Likewise in sorted files: its entry among the known keys takes memory, too, and a restart takes time to replay it. */
-    APPENDED_BYTES_MIN = 512,
+    APPENDED_BYTES_MIN = 1024,
     SKIPPED_MAX = 128 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
     LARGE_VALUE_BYTES = 16 * 1024, /* a call that reads one from the base pays for it like a scan */
 };
