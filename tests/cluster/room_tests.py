@@ -138,7 +138,7 @@ def draw_step(user, has_disks):
 
 @pytest.mark.parametrize("seed", seeds())
 def test_full_cluster_has_a_way_out(place, seed):
-    """In one run of three the pairs stay in LMDB, and the largest size of a file binds, as its map does on a large disk."""
+    """In one run of three the pairs stay in LMDB, and the largest size of a file binds, as its map would."""
     rng = random.Random(seed)
     megabytes, has_disks = rng.randrange(70, 130), seed % 3 != 0
     replicas, protocol = 3 if seed % 2 == 0 else 1, rng.choice(PROTOCOLS)
