@@ -10,7 +10,7 @@ actors_lib = static_library('actors', files(
   'storage/cache/page_cache.c', 'storage/cache/warm.c', 'storage/cache/workers.c',
   'storage/files/conversion.c', 'storage/files/files_read.c', 'storage/files/files_room.c', 'storage/files/files_write.c',
   'storage/files/folder.c', 'storage/files/switch.c', 'storage/tree/base_txn.c',
-  'storage/sorted/cursor.c', 'storage/sorted/expiries.c', 'storage/sorted/file.c', 'storage/sorted/file_writer.c',
+  'storage/sorted/cursor.c', 'storage/sorted/deletes.c', 'storage/sorted/expiries.c', 'storage/sorted/file.c', 'storage/sorted/file_writer.c',
   'storage/sorted/list.c', 'storage/sorted/merge.c', 'storage/sorted/output.c', 'storage/sorted/plan.c',
   'storage/sorted/salvage.c', 'storage/sorted/scan.c', 'storage/sorted/sorted.c', 'storage/sorted/space.c', 'storage/sorted/steps.c',
   'storage/aside.c', 'storage/marks_file.c', 'storage/retired.c',

@@ -3,6 +3,7 @@
 FILE, WRITER, LIST, CURSOR, PLAN, SCAN, SPACE, MERGE, EXPIRIES, STEPS, SORTED = (
     f"actors/storage/sorted/{name}.c" for name in
     ("file", "file_writer", "list", "cursor", "plan", "scan", "space", "merge", "expiries", "steps", "sorted"))
+DELETES = "actors/storage/sorted/deletes.c"
 CONVERSION, FILES, FOLDER, SWITCH = (
     f"actors/storage/files/{name}.c" for name in ("conversion", "files_write", "folder", "switch"))
 FAULTS, DAMAGE, MERGES, REAL = "unit-sorted-faults", "unit-sorted-damage", "unit-sorted-merges", "unit-conversion"
@@ -38,6 +39,8 @@ SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for na
     ("short disk gets no holes", SPACE, "if (!is_short && is_merging(self))", "if (is_merging(self))", MERGES),
     ("scan cannot end amid tombstones", SCAN, "return visitor->skip != NULL && !", "return false && !", MERGES),
     ("checkpoint waits for a whole merge", MERGE, "? bytes : bytes / 2;", "? bytes : 0;", MERGES),
+    ("cut takes a key that stays", DELETES, "record->value.size > 0 && !span_equal(key, record->key)", "false", FAULTS),
+    ("merge brings a cut range back", DELETES, "        sorted_merge_forget(self, &area);\n", "", FAULTS),
     ("merge above other runs drops tombstones", MERGE, "record.value.size > 0 || merge->runs.oldest > 0",
      "record.value.size > 0", FAULTS),
     ("merge copies a damaged value", MERGE, "if (!sorted_cursor_check_value(&step->cursor))", "if (false)", DAMAGE),

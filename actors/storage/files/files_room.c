@@ -9,6 +9,8 @@ enum {
     STEP_BYTES = 2 << 20,    /* the reserve grows by multiples of it, to save system calls */
     FLOOR_BYTES = 4 << 20,   /* it has so much on any disk for deletes, and the merges' room */
     LATER_BYTES = 2 << 20,   /* a checkpoint leaves so much to those that follow */
+    DELETES_BYTES = 1 << 20, /* of those, it never takes these unless it leaves fewer bytes */
+    LAST_SHARE = 4, /* such a one also gets one such part of what is left of the merges' room */
     LAST_BYTES = 512 * 1024, /* no file takes these, since the commit needs some */
 };
 
@@ -45,8 +47,13 @@ uint64_t files_room_for(const struct base *self, enum sorted_need need)
     if (need == SORTED_OPTIONAL)
         return less(room, for_logs + merge_room(self));
     const uint64_t floor = atomic_load(&self->is_at_quota) ? FLOOR_BYTES + merge_room(self) : 0;
-    return less(room > floor ? room : floor,
-                LAST_BYTES + (need == SORTED_MERGE ? 0 : merge_room(self)));
+    const uint64_t all = less(room > floor ? room : floor, LAST_BYTES);
+    const uint64_t beside_merges = less(all, merge_room(self));
+    if (need == SORTED_CHECKPOINT)
+        return less(beside_merges, DELETES_BYTES);
+    if (need == SORTED_DELETES)
+        return beside_merges > all / LAST_SHARE ? beside_merges : all / LAST_SHARE;
+    return all;
 }
 
 uint64_t files_need(void *base, size_t bytes, uint64_t *spare)

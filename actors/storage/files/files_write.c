@@ -21,6 +21,7 @@ static const struct sorted_sizes default_sizes = {.file_bytes_min = 2 << 20,
                                                   .file_bytes_max = 64 << 20,
                                                   .small_bytes = 256 << 10,
                                                   .step_bytes = 2 << 20,
+                                                  .cut_keys = 256,
                                                   .piece_bytes = 256 << 10};
 
 /* --- the disk --------------------------------------------------------------------------------- */

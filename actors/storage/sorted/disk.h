@@ -11,7 +11,8 @@
 /* Which part of the disk a write may take. */
 enum sorted_need {
     SORTED_OPTIONAL,   /* what the logs do not need: for a snapshot, a conversion or an index */
-    SORTED_CHECKPOINT, /* also the reserve, but not what merges need to go on */
+    SORTED_CHECKPOINT, /* also the reserve, but not what deletes and merges need to go on */
+    SORTED_DELETES,    /* for a checkpoint that leaves fewer bytes: also the deletes' part */
     SORTED_MERGE,      /* all of it, since only merges give space back */
 };
 

@@ -42,6 +42,21 @@ void sorted_merge_cancel(struct sorted *self, enum sorted_table_name table)
         pop(self, table);
 }
 
+void sorted_merge_forget(struct sorted *self, const struct sorted_area *area)
+{
+    struct sorted_merges *merges = &self->merges[area->table];
+    for (struct sorted_merge *merge = merges->stack; merge < merges->stack + merges->count;
+         merge++) {
+        if (merge->first.size == 0 || span_compare(sorted_key_span(&merge->first), area->to) > 0 ||
+            span_compare(sorted_key_span(&merge->next), area->from) < 0)
+            continue;
+        sorted_output_end(self, &merge->output, NULL);
+        merge->next = merge->first;
+        merge->has_passed = false;
+        merge->first.size = merge->read_bytes = 0;
+    }
+}
+
 static enum wire_error report_damage(struct sorted *self, enum sorted_table_name table)
 {
     if (table == SORTED_EXPIRIES)

@@ -10,6 +10,7 @@ struct sorted_sizes {
     uint64_t file_bytes_max; /* ... these bounds */
     uint64_t small_bytes;    /* fewer bytes are not worth a merge */
     uint64_t step_bytes;     /* that one step reads */
+    size_t cut_keys;         /* so many deletes in a row may become a cut (deletes.c) */
     size_t piece_bytes;      /* of one write */
 };
 

@@ -88,6 +88,7 @@ void sorted_close(struct sorted **self, bool removes)
     if (*self == NULL)
         return;
     sorted_output_end(*self, &(*self)->change, NULL);
+    sorted_deletes_end(*self, NULL);
     for (enum sorted_table_name table = 0; table < SORTED_TABLES; table++)
         sorted_merge_cancel(*self, table);
     sorted_close_files(*self, removes);
@@ -122,7 +123,7 @@ void sorted_begin(struct sorted *self, uint64_t pairs, uint64_t bytes)
     self->contents = (struct sorted_contents){facts->state.origin, pairs, bytes};
     self->change = (struct sorted_output){
         .table = SORTED_PAIRS,
-        .need = SORTED_CHECKPOINT,
+        .need = bytes < facts->state.bytes ? SORTED_DELETES : SORTED_CHECKPOINT,
         .age = facts->sequence + 1,
         .newest = facts->sequence + 1,
         .origin = facts->state.origin,
@@ -132,6 +133,11 @@ void sorted_begin(struct sorted *self, uint64_t pairs, uint64_t bytes)
 
 void sorted_put(struct sorted *self, struct span key, struct span value)
 {
+    if (self->change.table == SORTED_PAIRS && value.size == 0) {
+        sorted_deletes_add(self, key);
+        return;
+    }
+    sorted_deletes_flush(self);
     if (self->change.table == SORTED_STAGED) {
         self->contents.pairs++;
         self->contents.bytes += key.size + value.size;
@@ -143,17 +149,21 @@ void sorted_put(struct sorted *self, struct span key, struct span value)
 enum wire_error sorted_commit(struct sorted *self, const struct smr_expiry_changes *expiries,
                               struct span image)
 {
-    const uint64_t bytes = self->list->tables[SORTED_PAIRS].bytes;
     struct sorted_draft draft = sorted_draft_of(self->list);
     assert(self->change.table == SORTED_PAIRS && self->change.age == draft.facts.sequence);
     draft.facts.state = self->contents;
+    sorted_deletes_flush(self);
     enum wire_error error = sorted_output_end(self, &self->change, &draft);
+    if (!sorted_deletes_end(self, error == WIRE_OK ? &draft : NULL)) {
+        self->disk.ops->damaged(self->disk.self, SORTED_PAIRS);
+        error = WIRE_DAMAGED;
+    }
     if (error == WIRE_OK)
         sorted_index_changes(self, expiries, &draft);
     error = finish(self, error, &draft, image);
     if (error == WIRE_OK) {
         self->checkpoints++;
-        sorted_add_debt(self, self->list->tables[SORTED_PAIRS].bytes - bytes);
+        sorted_add_debt(self);
     }
     return error;
 }

@@ -1,5 +1,5 @@
 /* What the files of a state in sorted files (sorted.h) share. sorted.c has its checkpoints and
- * snapshots, and steps.c decides what to do between them. They call merge.c and expiries.c, which call
+ * snapshots, and steps.c decides what to do between them. They call deletes.c, merge.c and expiries.c, which call
  * output.c and space.c. */
 #ifndef MADKV_SORTED_PRIVATE_H
 #define MADKV_SORTED_PRIVATE_H
@@ -46,6 +46,15 @@ struct sorted_merges {
     uint64_t merged_at; /* the state's checkpoints when the last finished merge of all runs began */
 };
 
+/* The deletes of the checkpoint under way. Keys are msgpack's bins. */
+struct sorted_deletes {
+    struct wire_writer keys; /* the last ones, which are not judged yet ... */
+    size_t count;            /* ... and their number */
+    struct sorted_key from;  /* the range that they may extend; no bytes: none */
+    struct sorted_key to;
+    struct wire_writer ranges; /* the first and last key of each range before it */
+};
+
 struct sorted {
     struct sorted_disk disk;
     struct sorted_sizes sizes;
@@ -55,6 +64,7 @@ struct sorted {
     struct sorted_file *files;             /* all open ones */
     struct sorted_output change;           /* of the checkpoint or snapshot under way ... */
     struct sorted_contents contents;       /* ... and what its table has afterwards */
+    struct sorted_deletes deletes;         /* of that checkpoint */
     bool is_afresh;                        /* that snapshot replaces the staged one, ... */
     bool has_ttl;                          /* ... and one of its pairs may have an expiry */
     uint64_t checkpoints;                  /* since the start, plus one */
@@ -107,8 +117,18 @@ struct sorted_merge *sorted_merge_push(struct sorted *self, enum sorted_table_na
 enum wire_error sorted_merge_step(struct sorted *self, enum sorted_table_name table);
 /* Commits what the table's merges have written so far. After an error they are given up. */
 enum wire_error sorted_merge_commit_all(struct sorted *self, enum sorted_table_name table);
+/* The area is being cut out. Merges give up what they have read of it and not committed. */
+void sorted_merge_forget(struct sorted *self, const struct sorted_area *area);
 /* Gives the table's merges up. What they have committed stays. */
 void sorted_merge_cancel(struct sorted *self, enum sorted_table_name table);
+
+/* --- deletes.c -------------------------------------------------------------------------------- */
+
+void sorted_deletes_add(struct sorted *self, struct span key);
+/* Call it before a put with a value, and before the end. */
+void sorted_deletes_flush(struct sorted *self);
+/* Cuts the ranges out of the draft, unless that is NULL. Returns false if a file is damaged. */
+bool sorted_deletes_end(struct sorted *self, struct sorted_draft *draft);
 
 /* --- expiries.c ------------------------------------------------------------------------------- */
 
@@ -122,7 +142,7 @@ enum wire_error sorted_index_step(struct sorted *self);
 
 /* Does the merging that has to precede a checkpoint. */
 void sorted_pay_debt(struct sorted *self);
-/* A checkpoint has added so many bytes of records. */
-void sorted_add_debt(struct sorted *self, uint64_t bytes);
+/* The newest list is that of a checkpoint. */
+void sorted_add_debt(struct sorted *self);
 
 #endif

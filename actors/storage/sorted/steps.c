@@ -72,13 +72,29 @@ static void begin_planned(struct sorted *self, enum sorted_table_name table)
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
+static bool has_many_runs(const struct sorted *self)
+{
+    return self->list->tables[SORTED_PAIRS].count >= RUNS_WAITED ||
+           self->list->tables[SORTED_EXPIRIES].count >= RUNS_WAITED;
+}
+
+/* A merge frees nothing while a view keeps the files. On a short disk it would cost the view its place, and a
+ * backup must end there. */
+static bool must_rest(const struct sorted *self)
+{
+    return sorted_is_viewed(self) && !has_many_runs(self) &&
+           sorted_room(self, SORTED_OPTIONAL) < self->sizes.file_bytes_max;
+}
+
 /* The expiry index comes first: it is small, and would else wait for the end of a long merge. */
 static enum wire_error merge_some(struct sorted *self)
 {
     static const enum sorted_table_name order[] = {SORTED_EXPIRIES, SORTED_STAGED, SORTED_PAIRS};
     enum wire_error error = WIRE_NOT_FOUND;
-    begin_range(self);
-    for (size_t i = 0; i < SORTED_TABLES && error != WIRE_OK; i++) {
+    const bool rests = must_rest(self);
+    if (!rests)
+        begin_range(self);
+    for (size_t i = 0; i < SORTED_TABLES && error != WIRE_OK && !rests; i++) {
         const struct sorted_merges *merges = &self->merges[order[i]];
         if (order[i] == SORTED_EXPIRIES && sorted_has_lost_expiries(self))
             continue;
@@ -108,15 +124,13 @@ enum wire_error sorted_step(struct sorted *self)
 
 /* --- debt ------------------------------------------------------------------------------------- */
 
-void sorted_add_debt(struct sorted *self, uint64_t bytes)
+void sorted_add_debt(struct sorted *self)
 {
+    const struct sorted_table *table = &self->list->tables[SORTED_PAIRS];
+    const bool has_run =
+        table->count > 0 && table->runs[table->count - 1].slices->age == self->list->facts.sequence;
+    const uint64_t bytes = has_run ? table->runs[table->count - 1].bytes : 0;
     self->debt_bytes = PACE * bytes;
-}
-
-static bool has_many_runs(const struct sorted *self)
-{
-    return self->list->tables[SORTED_PAIRS].count >= RUNS_WAITED ||
-           self->list->tables[SORTED_EXPIRIES].count >= RUNS_WAITED;
 }
 
 /* Without room a checkpoint can only wait for the merges. On a short disk they commit, since only that

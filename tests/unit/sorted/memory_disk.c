@@ -54,9 +54,9 @@ void memory_disk_remove(struct memory_disk *self, struct memory_file *file)
 static uint64_t room(void *disk, enum sorted_need need)
 {
     const struct memory_disk *self = disk;
-    const uint64_t taken = self->used + (need == SORTED_OPTIONAL     ? self->kept
-                                         : need == SORTED_CHECKPOINT ? self->for_merges
-                                                                     : 0);
+    const uint64_t taken = self->used + (need == SORTED_OPTIONAL ? self->kept
+                                         : need != SORTED_MERGE  ? self->for_merges
+                                                                 : 0);
     return self->size > taken ? self->size - taken : 0;
 }
 

@@ -9,9 +9,12 @@ enum { KEYS = 4000, AMPLE_BYTES = 1 << 30 };
 
 static struct world *world;
 
+/* Deletes become tombstones, unless a test wants cuts. */
 static void setup(void)
 {
     world = world_new(1, KEYS, AMPLE_BYTES);
+    world->sizes.cut_keys = SIZE_MAX;
+    world_restart(world);
 }
 
 static void teardown(void)
@@ -197,6 +200,19 @@ TEST(test_scan_can_end_amid_tombstones)
     const struct sorted_visitor visitor = {skip_none, end_at_once, NULL, &world->waste};
     ck_assert(sorted_scan(sorted_newest(world->sorted), &(struct sorted_walk){0}, &visitor));
     ck_assert_uint_le(world->waste.dead, 40);
+}
+
+TEST(test_deletes_of_a_whole_range_need_no_room)
+{
+    world->sizes.cut_keys = 100;
+    world_restart(world);
+    load(KEYS);
+    const uint64_t full = world->disk->size = world->disk->used;
+    memset(world->next.versions + 7, 0, KEYS / 2 * sizeof *world->next.versions);
+    save();
+    ck_assert_uint_le(world->disk->used, full * 55 / 100);
+    ck_assert_uint_eq(pairs()->bytes, world_live_bytes(world, &world->saved));
+    world_assert(world, sorted_newest(world->sorted), &world->saved);
 }
 
 TEST(test_view_keeps_its_files_and_no_longer)

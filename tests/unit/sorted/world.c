@@ -227,6 +227,7 @@ struct world *world_new(uint64_t seed, unsigned keys, uint64_t disk_bytes)
                                         .file_bytes_max = 16000,
                                         .small_bytes = 300,
                                         .step_bytes = 1500,
+                                        .cut_keys = 4,
                                         .piece_bytes = 4096};
     self->disk = memory_disk_new(disk_bytes);
     REQUIRE(world_open(self, self->disk, &self->sorted) == WIRE_OK);
