@@ -99,6 +99,8 @@ static void receive_heard(struct forwarder *self, wire_time now, const struct wi
     if (!self->attached) {
         self->attached = true;
         self->started_in = m->heard.promised.round;
+        if (self->plan.seats == 0 && wire_electorate_seats(&m->heard.known) > self->replica_count)
+            self->replica_count = wire_electorate_seats(&m->heard.known); /* the chain has grown since its flags */
         chain_epoch_pulse(self, now, out);
     }
     self->fit = m->heard.fit;

@@ -12,6 +12,8 @@ OLD_CHAIN_MUTANTS = [(f"old chain: {name}", *rest) for name, *rest in [
     ("head compares in every epoch", EPOCH, "    chain_compare_end(self);\n", "    self->old_disk.since = 0;\n", UNIT),
     ("head waits for no member", COMPARE, " && (unanswered & member_bits(self)) == 0", "", UNIT),
     ("head waits for no outsider", COMPARE, "(has_waited && (unanswered", "(true && (unanswered", UNIT),
+    ("head knows only the seats of its flags", "smr/chain/forwarder.c", "if (self->plan.seats == 0 &&", "if (false &&",
+     UNIT),
     ("head ignores a newer epoch", COMPARE, "    if (!ballot_is_none(self->newer))\n        return false;\n", "", UNIT),
     ("head takes the lowest epoch", SLOTS, "place->offered_in > epoch", "place->offered_in < epoch", UNIT),
     ("head prefers its own value", SLOTS, "== epoch && is_own)", "== epoch && !is_own)", UNIT),

@@ -10,16 +10,21 @@ enum { EPOCH = 5, SINCE = 3 };
 static struct wire_chain chain;   /* as the managers answer */
 static struct wire_ballot ballot; /* of its epoch */
 
+static uint8_t founders = 3; /* as the flags say; the disk knows of three */
+
 static void hear(wire_slot chosen, uint64_t epoch)
 {
     stand_feed(stand, FROM(ACCEPTOR, 0, HEARD,
-                           .heard = {.fit = true, .chosen = chosen, .promised = BALLOT(epoch, 0)}));
+                           .heard = {.fit = true,
+                                     .chosen = chosen,
+                                     .promised = BALLOT(epoch, 0),
+                                     .known = {.number = 1, .voters = 3}}));
 }
 
 /* Replica 0 of three starts on a disk of that epoch. `members` are the digits of the chain. */
 static void start(const char *members, uint64_t epoch, wire_slot chosen)
 {
-    struct smr_config config = stand_config(3);
+    struct smr_config config = stand_config(founders);
     config.protocol = WIRE_PROTOCOL_CHAIN;
     chain = (struct wire_chain){.epoch = EPOCH};
     for (; *members != '\0'; members++) {
@@ -102,9 +107,12 @@ TEST(test_head_waits_for_every_member_and_lets_the_managers_remove_a_silent_one)
     ck_assert(leads() && serves());
 }
 
-TEST(test_head_waits_a_second_for_a_replica_that_is_no_member)
+/* Also in a chain that has grown, before the managers' plan arrives. */
+TEST_LOOP(test_head_waits_a_second_for_a_replica_that_is_no_member, 0, 2)
 {
+    founders = _i == 0 ? 3 : 1;
     start_head("01", EPOCH);
+    founders = 3;
     list(1, 0, no_bytes());
     live(WIRE_SECOND / 2);
     ck_assert(!leads());
