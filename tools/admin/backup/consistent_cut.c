@@ -180,10 +180,11 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
     client_status_of(nodes, rf, STATUS_MS, answers);
     for (wire_replica i = 0; i < rf; i++) {
         const struct client_status *before = survey_replica(survey, partition, i);
+        const bool has_failed = (self->failed[partition] >> i & 1) != 0 ||
+                                status_number(before, "checkpoint.failing", 0) != 0;
         const int merit = IS_ABLE +
                           IS_IDLE * (status_number(before, "checkpoint.under_way", 1) == 0) +
-                          FOLLOWS * !status_leads(before) +
-                          HAS_NOT_FAILED * ((self->failed[partition] >> i & 1) == 0) +
+                          FOLLOWS * !status_leads(before) + HAS_NOT_FAILED * !has_failed +
                           IS_NEAR * (status_applied(&answers[i]) >= most) +
                           IS_CURRENT * (status_applied(&answers[i]) > most);
         if (is_able(self, before) && merit > best) {
