@@ -92,17 +92,23 @@ static uint64_t in_steps(uint64_t bytes)
     return (bytes / STEP_BYTES + 1) * STEP_BYTES;
 }
 
-/* On a short disk it takes only what deletes and merges need, and leaves the rest to the logs. It keeps what the largest checkpoint needed, and shrinks with the state. */
+/* It takes what accepted writes, deletes and merges need on any disk, since the logs have to leave that
+ * anyway. For writes in flight it takes only what the logs can spare. On an ample disk it keeps what the
+ * largest checkpoint has needed, which saves system calls. */
 uint64_t files_reserve(void *base, uint64_t bytes)
 {
     struct base *self = base;
-    struct folder *folder = &self->files.folder;
+    struct files *files = &self->files;
+    struct folder *folder = &files->folder;
     const uint64_t floor = FLOOR_BYTES + merge_room(self);
-    const bool is_given = folder_reserve(folder, floor, STORE_START_BYTES) &&
-                          folder_reserve(folder, in_steps(floor + bytes), 2 * STORE_LOW_BYTES);
+    const uint64_t accepted = less(bytes, WIRE_WINDOW_BYTES / 2) / STEP_BYTES * STEP_BYTES;
+    const bool is_given =
+        folder_reserve(folder, floor + accepted, STORE_START_BYTES) &&
+        folder_reserve(folder, in_steps(floor + bytes), base_room_left_to_logs(&self->room));
     atomic_store(&self->is_at_quota, !is_given);
-    self->files.reserved_for = bytes > self->files.reserved_for ? bytes : self->files.reserved_for;
-    const uint64_t excess = less(atomic_load(&folder->reserved), floor + self->files.reserved_for);
+    if (bytes > files->reserved_for || disk_free_bytes(self->path) < 2 * STORE_LOW_BYTES)
+        files->reserved_for = bytes;
+    const uint64_t excess = less(atomic_load(&folder->reserved), floor + files->reserved_for);
     if (excess > FLOOR_BYTES)
         folder_release(folder, excess - STEP_BYTES);
     return atomic_load(&folder->reserved);

@@ -25,6 +25,7 @@ static void hear(wire_slot chosen, uint64_t epoch)
 static void start(const char *members, uint64_t epoch, wire_slot chosen)
 {
     struct smr_config config = stand_config(founders);
+    config.is_elastic = founders == 1;
     config.protocol = WIRE_PROTOCOL_CHAIN;
     chain = (struct wire_chain){.epoch = EPOCH};
     for (; *members != '\0'; members++) {
