@@ -81,14 +81,16 @@ static bool admits_by_room(const struct applier *self)
 }
 
 /* Reserves space for two regular checkpoints at most, since the file keeps it, and for writes in
- * flight. The base reserves twice the bytes that it is told. */
+ * flight. A base with pages reserves twice the bytes that it is told. One without gives the space back on a short disk,
+ * so there it is told all. */
 static uint64_t reserve(const struct applier *self, size_t unsaved)
 {
     const struct smr_base *base = self->machine.base;
     size_t regular = self->checkpointing.changed_bytes;
     if (base->ops->compaction == NULL)
         return 0;
-    size_t bytes = unsaved / 2 < regular ? unsaved : 2 * regular;
+    bool is_short = base->appends_all && self->room / (2 * HURRY_SHARE) < unsaved;
+    size_t bytes = unsaved / 2 < regular || is_short ? unsaved : 2 * regular;
     bytes += admits_by_room(self) ? IN_FLIGHT_BYTES / 2 : 0;
     return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
 }

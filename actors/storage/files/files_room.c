@@ -56,10 +56,11 @@ uint64_t files_room_for(const struct base *self, enum sorted_need need)
     return all;
 }
 
+/* It counts the changes twice, since about as many more arrive while a checkpoint saves them. */
 uint64_t files_need(void *base, size_t bytes, uint64_t *spare)
 {
     *spare = 0;
-    return bytes + LATER_BYTES + merge_room(base);
+    return 2 * bytes + LATER_BYTES + merge_room(base);
 }
 
 uint64_t files_free_bytes(void *base)
@@ -82,7 +83,7 @@ struct smr_base_size files_size(void *base, uint64_t live_bytes)
 struct smr_base_space files_space(void *base, uint64_t bytes)
 {
     const struct base *self = base;
-    return (struct smr_base_space){.checkpoint_bytes = bytes,
+    return (struct smr_base_space){.checkpoint_bytes = 2 * bytes,
                                    .fresh_bytes = less(with_reserve(self), merge_room(self)),
                                    .is_viewed = atomic_load(&self->files.is_viewed)};
 }
