@@ -89,7 +89,7 @@ static uint64_t reserve(const struct applier *self, size_t unsaved)
     size_t regular = self->checkpointing.changed_bytes;
     if (base->ops->compaction == NULL)
         return 0;
-    bool is_short = base->appends_all && self->room / (2 * HURRY_SHARE) < unsaved;
+    bool is_short = base->appends_all && self->room / HURRY_SHARE / 2 < unsaved;
     size_t bytes = unsaved / 2 < regular || is_short ? unsaved : 2 * regular;
     bytes += admits_by_room(self) ? IN_FLIGHT_BYTES / 2 : 0;
     return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
