@@ -114,8 +114,8 @@ struct node_flags {
     {.name = "compatible_with", \
      .variable = "MADKV_COMPATIBLE_WITH", \
      .argument = "RELEASE", \
-     .help = "enable no feature that this release lacks, such as 0.4.0, so that the node can go back to it; " \
-             "give it at every start", \
+     .help = "enable no feature that this release lacks, such as 0.5.0, so that the node can go back to it; " \
+             "give it at every start; $MADKV_WAY_BACK does the same, and 0.5.0 ignores that", \
      .is_unstored = true, \
      .text = &(flags).compatible_with}, \
     NODE_KEYS_FLAG((flags).keys), \

@@ -107,7 +107,8 @@ def test_plan_puts_each_release_of_the_programs_into_the_environment(place):
         path = hosts_file(place, f"compatible_with = {release}\n" + GOOD)
         for form, count in (("just", 6), ("systemd", 3)):
             said = recipes.run("cluster::plan", path, form).stdout
-            require(said.count(f"MADKV_COMPATIBLE_WITH={release}") == count and "--compatible" not in said, said)
+            variable = "MADKV_WAY_BACK" if release == "0.5.0" else "MADKV_COMPATIBLE_WITH"
+            require(said.count(f"{variable}={release}") == count and "--compatible" not in said, said)
 
 
 def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers(place):

@@ -20,7 +20,7 @@ from lab.processes import running
 # The released commits, by their record format.
 ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11 = revisions.RELEASES
 NEWEST = revisions.NEWEST
-BEFORE_UPGRADE_PAGE = FORMAT_10   # the release at which the steps of tools/docs/upgrading.md begin
+BEFORE_UPGRADE_PAGE = FORMAT_11   # the release at which the steps of tools/docs/upgrading.md begin
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 
 

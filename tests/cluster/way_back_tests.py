@@ -1,6 +1,7 @@
 """With --compatible_with, a whole cluster runs this version and can still go back to a release."""
 
 import os
+import re
 from typing import Any
 
 import pytest
@@ -15,6 +16,7 @@ from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_USAGE, in_own_network, run
 from keys_tests import make_keys
 from machines import Machines
 from nodes import flags_of, wipe
+from hosts.layout import Setup
 from lab import cluster as local, partitioning
 from lab.checks import Place, end, figure, require, wait_level, wait_until
 from lab.guests import python_module
@@ -29,7 +31,8 @@ FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff, releases.
 def replace(cluster: local.Cluster, name: str, build: str, compatible_with: str = "") -> None:
     """Restarts a node with that build and setting."""
     end(cluster, name)
-    cluster.restart(name, env={"MADKV_COMPATIBLE_WITH": compatible_with}, build=build)
+    variables = Setup({}, None, compatible_with=compatible_with).environment   # as madkv-cluster gives it
+    cluster.restart(name, env={"MADKV_COMPATIBLE_WITH": "", **variables}, build=build)
     cluster.wait_healthy()
 
 
@@ -60,8 +63,7 @@ def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol
             run("madkv-admin", [*flags, "backup", backup]).succeeded()
             run("madkv-admin", [*flags, "checkpoint"]).succeeded()
             for name in cluster.names:
-                # 0.5.0 refuses its own name, and the earlier releases ignore the setting.
-                replace(cluster, name, released, "" if release == releases.FORMAT_11 else NAMES[release])
+                replace(cluster, name, released, NAMES[release])   # which ignores the setting
                 load.wait(CALLS)
         run("madkv-admin", [*flags, "verify"], build=released).succeeded()
         require_refused(cluster, "s0.0", place.path("nodes/reader.key"))
@@ -109,6 +111,15 @@ def test_last_replica_without_the_setting_closes_the_way_back(place: Place) -> N
         require(not any("older version" in cluster.log(name) for name in cluster.servers), "it counted as too old")
 
 
+def test_node_ignores_its_own_release(place: Place) -> None:
+    """The next upgrade gives it to nodes that still run this version."""
+    own = re.search(r"\d+\.\d+\.\d+", run("madkv-server", ["--version"]).succeeded())
+    assert own is not None
+    with place.cluster(1, 1, 1, env={"MADKV_COMPATIBLE_WITH": own[0]}) as cluster:
+        wait_features(cluster, "s0.0", ALL_FEATURES)
+        wait_notices(cluster)
+
+
 def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None:
     """It keeps the setting over a restart, also while the managers are down."""
     setting = ["--compatible_with", "0.4.0", "--allow_admin"]
@@ -139,7 +150,7 @@ def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None
         wait_notices(cluster)
 
 
-@pytest.mark.parametrize("release", releases.since(releases.BEFORE_UPGRADE_PAGE))
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_10))
 def test_release_restores_the_backups_of_a_cluster_that_cannot_go_back(place: Place, release: str) -> None:
     """Keys keep their versions and TTLs. A follower's full backup will do, too."""
     released, module = releases.programs(release), python_module()
@@ -178,8 +189,9 @@ def test_apply_gives_the_nodes_the_setting_and_takes_it_away(place: Place) -> No
         usual = machines.settings
         machines.settings = usual + "compatible_with = 0.3.0\n"  # else the new cluster enables all features
         machines.apply("a", 1, "a")
-        for line, reason in (("compatible_with = 0.4.0\n", "for compatible_with = 0.4.0"), ("", "closes the way back")):
-            machines.settings = usual + line
+        for release, reason in (("0.4.0", "for compatible_with = 0.4.0"), ("0.5.0", "for compatible_with = 0.5.0"),
+                                ("", "closes the way back")):
+            machines.settings = usual + (f"compatible_with = {release}\n" if release else "")
             machines.describe("a", 1, "a")
             require(reason in (said := machines.run("apply", "--yes")), said)
-            require(("can go back to 0.4.0" in (said := machines.run("status"))) == bool(line), said)
+            require((f"can go back to {release}" in (said := machines.run("status"))) == bool(release), said)

@@ -28,7 +28,7 @@ PROGRAMS = {"m": "madkv-manager", "s": "madkv-server"}
 KEY_FILES = {"cluster.key": 0o600, "clients": 0o644}
 REBUILT = "rebuild"      # the file by which a manager's directory holds the state that the servers knew
 KEY_MODES = ("none", "optional", "required")
-COMPATIBLE_WITH = "MADKV_COMPATIBLE_WITH"
+COMPATIBLE_WITH = ("MADKV_COMPATIBLE_WITH", "MADKV_WAY_BACK")   # a node takes the first that is set
 STOP_TIMEOUT_S = 15.0
 START_TIMEOUT_S = 10.0   # until systemd has begun a process
 POLL_INTERVAL_S = 0.05
@@ -295,7 +295,7 @@ class Host:
         with contextlib.suppress(OSError):   # it has ended, or the host has no program to restart it with
             is_outdated = not os.path.samefile(running, installed) and not filecmp.cmp(running, installed, False)
         return {**found, "pid": pid, "flags": flags, "is_outdated": is_outdated,
-                "compatible_with": variable_of(pid, COMPATIBLE_WITH)}
+                "compatible_with": variable_of(pid, COMPATIBLE_WITH[0]) or variable_of(pid, COMPATIBLE_WITH[1])}
 
     def _is_blank(self, directory: str) -> bool:
         """Returns true if a node has started on an empty directory, and never joined a cluster. madkv-inspect reads a
@@ -389,7 +389,7 @@ class Tree(Host):
                    *keys[self._key_mode()]]
         environment = {"MADKV_LOG_FORMAT": "time", **os.environ}
         environment.pop("MADKV_KEYS", None)
-        environment[COMPATIBLE_WITH] = request["cluster"].get(COMPATIBLE_WITH, "")
+        environment.update({variable: request["cluster"].get(variable, "") for variable in COMPATIBLE_WITH})
         os.makedirs(os.path.dirname(self.data), exist_ok=True)
         with open(f"{self.data}{name}.log", "ab") as log:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
@@ -456,8 +456,8 @@ class Systemd(Host):
         variables["MORE_FLAGS"] = " ".join([*variables["MORE_FLAGS"].split(), *own.split()])
         if "--key_tags" in "".join(map(read, glob.glob(f"{self.SETTINGS}/*.env"))):
             variables.pop("MANAGER_FLAGS", None)   # it is there already, perhaps by hand
-        if self._variable(COMPATIBLE_WITH):
-            variables.setdefault(COMPATIBLE_WITH, "")
+        for variable in filter(self._variable, COMPATIBLE_WITH):
+            variables.setdefault(variable, "")
         self._write("cluster", variables)
         for name, node in request.get("variables", {}).items():
             self._write(name, node)

@@ -60,7 +60,7 @@ class Presence:
     size: int = 0                    # bytes in its directory
     peer_port: int = 0               # of its last start, as its directory says; 0: not known
     is_blank: bool = False           # it has started on an empty directory, and has not joined the cluster
-    compatible_with: str = ""        # MADKV_COMPATIBLE_WITH of the process
+    compatible_with: str = ""        # by the environment of the process
 
 
 @dataclasses.dataclass

@@ -141,7 +141,9 @@ class Setup:
 
     @property
     def environment(self) -> dict[str, str]:
-        return {"MADKV_COMPATIBLE_WITH": self.compatible_with} if self.compatible_with else {}
+        """The nodes of 0.5.0 refuse their own release in the usual variable, and know no other."""
+        name = "MADKV_WAY_BACK" if self.compatible_with == "0.5.0" else "MADKV_COMPATIBLE_WITH"
+        return {name: self.compatible_with} if self.compatible_with else {}
 
     def cluster_variables(self) -> dict[str, str]:
         """The content of cluster.env, which systemd's units read."""
