@@ -602,7 +602,7 @@ enum madkv_outcome madkv_start(struct madkv *kv, enum madkv_op op, const void *k
 enum madkv_outcome madkv_start_check(struct madkv *kv, const struct madkv_guard *guards, size_t guard_count,
                                      const struct madkv_effect *effects, size_t effect_count, uint64_t *call);
 /* Like madkv_start_check, for a caller that can fall back on checks of up to 64 keys. After an upgrade, a larger check may wait
- * for a replica that is down (upgrading.md). This one fails instead, as it would at older servers. */
+ * for a replica that is down (releases.md). This one fails instead, as it would at older servers. */
 enum madkv_outcome madkv_start_optional_check(struct madkv *kv, const struct madkv_guard *guards, size_t guard_count,
                                               const struct madkv_effect *effects, size_t effect_count, uint64_t *call);
 /* Begins a scan of a range: madkv_more says whether it ended early. */

@@ -26,7 +26,7 @@ if RELEASE in (releases.FORMAT_9, releases.FORMAT_10):
         "test_waiters_get_the_lock_in_order_for_few_commands":
             "It expects no error from a scan of one partition of two.",
     }
-SETTINGS = {}   # that tools/docs/upgrading.md asks of the release's users
+SETTINGS = {}   # that tools/docs/releases.md asks of the release's users
 if RELEASE == releases.FORMAT_9:
     SETTINGS = {"MADKV_RENEWAL": "manual", "PYTHONWARNINGS": "ignore:this call is not part"}
     MAY_DIFFER |= {

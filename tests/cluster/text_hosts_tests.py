@@ -1,4 +1,4 @@
-"""The manual's commands for several hosts, run from its text on the cluster that its deployment page makes."""
+"""The manual's commands for several hosts, run from its text on the cluster that its chapter 4 makes."""
 
 import json
 import os
@@ -37,7 +37,7 @@ class Reader:
         self.shells = ("sh hosts", "sh systemd") if isinstance(machines, DebianMachines) else ("sh hosts",)
         if not isinstance(machines, DebianMachines):
             machines.use_packages()
-        self.follow("deploying.md")
+        self.follow("4-running.md", "Start")
         self.follow("runbook.md", "Before you begin")
 
     def type(self, commands):
@@ -97,6 +97,7 @@ def test_pages_change_clients_restore_and_salvage(place):
     with Machines(place, "abc") as machines:
         reader = Reader(machines)
         reader.follow("credentials.md")
+        reader.follow("4-running.md", "Backing up")
         reader.follow("backups.md")
         reader.require_well()
         reader.type("rm -r saved")
@@ -110,7 +111,7 @@ def test_pages_change_clients_restore_and_salvage(place):
 def test_pages_resize_and_replace_by_the_hosts_file(place):
     with Machines(place, "abcdef") as machines:
         reader = Reader(machines)
-        reader.follow("resizing.md", "Resizing", "Replacing a machine")
+        reader.follow("4-running.md", "Resizing", "Replacing a machine")
         require([machines.nodes_on(letter) for letter in "abcdef"] == [3, 3, 0, 0, 0, 3], "other nodes run")
         reader.require_well()
 
@@ -119,7 +120,8 @@ def test_pages_resize_and_replace_by_the_hosts_file(place):
 def test_pages_restart_and_resize_by_hand(place):
     with Machines(place, "abcde") as machines:
         reader = Reader(machines)
-        reader.follow("resizing.md", "Restarting", "By hand")
+        reader.follow("4-running.md", "Restarting")
+        reader.follow("resizing.md")
         reader.type("madkv-admin topology | grep 10.0.0.4:3778")
 
 
@@ -143,11 +145,12 @@ def test_pages_upgrade_the_last_release_under_real_systemd(place):
             reader.follow("upgrading.md", *trial, rest, last)
         reader.require_well()
         reader.follow("credentials.md")
-        reader.follow("monitoring.md")
+        reader.follow("4-running.md", "Metrics and alerts")
         reader.type(LOSE_A_KEY)
         reader.follow("runbook.md", "Refilling a replica",
                       *(heading for heading, text in sections("runbook.md").items() if "```sh systemd" in text))
         reader.require_well()
+        reader.follow("4-running.md", "Backing up", "Nightly backups")
         reader.follow("backups.md")
         reader.require_well()
         reader.follow("moments.md")

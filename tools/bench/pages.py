@@ -115,14 +115,25 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
 
 
 def encryption(stores: Results) -> str:
-    """Names only the differences that exceed the spread."""
+    """Names only the differences that exceed the spread, or that all points share."""
     plain, keyed = stores["madkv"], stores["madkv-credentials"]
     rates = [f"{rounded(keyed[point]['tput'])} {WORKLOADS[point[0]]}" for point in ("c100", "w100")
              if differ(plain[point], keyed[point], stores)]
+    costs = [100 - 100 * keyed[point]["tput"] / plain[point]["tput"] for point in plain]
+    if not rates and min(costs) > 0:
+        return f"With encryption every rate was lower, by {min(costs):.0f} to {max(costs):.0f} %."
     if not rates:
         return "They vary too much to show what encryption costs."
     rest = "; the other rate varies too much to show a cost" if len(rates) == 1 else ""
     return f"With encryption they answered {' or '.join(rates)}{rest}."
+
+
+def beside(stores: Results, other: str) -> str:
+    """Says how MadKV's rates compare with another store's, at their worst point and at their best."""
+    ratios = sorted((stores["madkv"][key]["tput"] / stores[other][key]["tput"], name.replace(", ", " with "))
+                    for key, name in point_names("acw"))
+    ends = (f"{value:.1f} ({name} client{'' if name.endswith(' 1') else 's'})" for value, name in (ratios[0], ratios[-1]))
+    return f"| {STORES[other]} | {' | '.join(ends)} |"
 
 
 def headline(stores: Results) -> str:
@@ -130,10 +141,10 @@ def headline(stores: Results) -> str:
     return (f"With 100 clients on {reads['records']:,} records of 1 KB, three replicas answered "
             f"{rounded(reads['tput'])} linearizable reads or {rounded(updates['tput'])} durable updates a second.\n"
             f"The runs' spread was {100 * max(map(cell_spread, (reads, updates))):.0f} %. {encryption(stores)}\n"
-            f"Over {updates['seconds']:.0f} s, 99 % of the updates took at most "
-            f"{rounded(updates['p99_us'] / 1000)} ms, and the longest {longest_ms(updates)} ms; "
-            f"craft's longest took {longest_ms(stores['craft']['w100'])} ms.\n"
-            "Replicas and clients shared one machine and one disk.")
+            f"Of the updates, 99 % took at most {rounded(updates['p99_us'] / 1000)} ms, and the longest "
+            f"{longest_ms(updates)} ms. Replicas and clients shared one machine and one disk.\n\n"
+            "Below 1.0, MadKV loses:\n\n| MadKV's rate, divided by that of | at worst | at best |\n|---|---|---|\n" +
+            "\n".join(beside(stores, other) for other in STORES if not other.startswith("madkv")))
 
 
 def run_seconds(cell: Results) -> str:
@@ -209,6 +220,15 @@ def redis(servers: Results, caption: str) -> str:
                 with_p99, caption)
 
 
+def http(found: Results, caption: str) -> str:
+    names = {"etcd": "etcd, through its HTTP gateway"}
+    return table(["server", "puts", "gets"],
+                 ([names.get(name, name), with_p99(row["set"]), with_p99(row["get"])]
+                  for name, row in found["rates"].items()),
+                 f"{caption}\nA new `madkv-http` with 5,000 open streams had {rounded(found['watch_bytes'] / 1e6)} MB "
+                 f"resident if they were watches, and {rounded(found['lock_bytes'] / 1e6)} MB if they were held locks.")
+
+
 def engine(found: Results, caption: str) -> str:
     rows: dict[str, dict[str, str]] = {}
     for column, run in found["rates"]["engine"].items():
@@ -224,7 +244,7 @@ def engine(found: Results, caption: str) -> str:
 def overload(loads: Results, caption: str) -> str:
     def kept(points: Results) -> str:
         rates = [run["tput"] for run in points.values()]
-        return "not measured" if not rates else f"{rates[-1] / max(rates):.2f}" if rates[-1] else "fails calls"
+        return "-" if not rates else f"{rates[-1] / max(rates):.2f}" if rates[-1] else "fails calls"
 
     def row(name: str, stores: Results) -> list[str]:
         first, *_, last = stores["madkv"].values()
@@ -245,14 +265,11 @@ FAULTS = {"kill": "killed", "cut": "cut off", "pause200": "pauses for 200 ms of 
 
 
 def failover(waits: Results, caption: str) -> str:
-    def cell(found: Results | None) -> str:
-        if found is None:
-            return "not measured"
+    def cell(found: Results) -> str:
         median, most = ("never" if found[key] is None else rounded(found[key]) for key in ("median_ms", "most_ms"))
         return median if median == "never" else f"{median} ({most})"
     return table(["the leader", *FAULTS.values()],
-                 ([PROTOCOLS.get(name, name), *(cell(row.get(case)) for case in FAULTS)]
-                  for name, row in waits.items()), caption)
+                 ([PROTOCOLS[name], *(cell(row[case]) for case in FAULTS)] for name, row in waits.items()), caption)
 
 
 # --- the tables that only recipes print
@@ -362,8 +379,11 @@ def curves(index: int, name: str, stores: Results) -> Iterable[str]:
             ends = [bottom - scale * run["tput"] for run in cell["runs"]]
             line += f"{across},{height:.0f} "
             yield f'<path d="M{across} {min(ends):.0f}V{max(ends):.0f}" stroke="{colour}"/>'
-            yield (f'<text x="{across + 4}" y="{height - 5:.0f}" fill="{colour}">'
-                   f'{rounded(cell["tput"]) if cell["tput"] else "fails calls"}</text>')
+            # The lower of two points has its label below, so that close ones do not overprint.
+            is_lower = any(other["tput"] > cell["tput"] > 0 for all_points in stores.values()
+                           for other in list(all_points.values())[place:place + 1])
+            yield (f'<text x="{across + 4}" y="{min(height + 13, bottom - 2) if is_lower else height - 5:.0f}" '
+                   f'fill="{colour}">{rounded(cell["tput"]) if cell["tput"] else "fails calls"}</text>')
             if store == "madkv":
                 yield f'<text x="{across}" y="{bottom + 14}" text-anchor="middle">{cell["clients"]:,}</text>'
         yield f'<polyline points="{line.strip()}" fill="none" stroke="{colour}" stroke-width="2"/>'
