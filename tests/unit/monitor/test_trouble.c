@@ -695,7 +695,7 @@ TEST(test_little_room_is_a_notice_before_writes_are_refused)
 TEST(test_replica_without_room_for_its_conversion_is_a_notice)
 {
     say(S01, "state.conversion_lacks_bytes", 20000000);
-    assert_notices(1, "s0.1 needs 20M more to convert its state to sorted files");
+    assert_notices(1, "s0.1 needs 20 MB more to convert its state to sorted files");
 }
 
 TEST_LOOP(test_backup_from_a_clock_that_is_ahead_is_not_old, 0, 2)
