@@ -66,7 +66,7 @@ static void report(struct applier *self, wire_time now, struct smr_out *out)
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR);
     m->applied.slot = self->applied;
     m->applied.saved = self->saved;
-    m->applied.need = self->need > self->reserved ? self->need - self->reserved : 0;
+    m->applied.need = applier_unreserved_need(self);
     m->applied.spare = self->spare;
     self->reported_limit = applier_limit_of(self);
     m->applied.full = self->reported_limit.is_full;

@@ -95,6 +95,16 @@ static uint64_t reserve(const struct applier *self, size_t unsaved)
     return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
 }
 
+/* A base without pages reserves too little for all writes in flight, so it always needs some of the disk. The log then
+ * refuses writes as soon as another program has taken the rest, though its own file may have room for them. */
+uint64_t applier_unreserved_need(const struct applier *self)
+{
+    const struct smr_base *base = self->machine.base;
+    uint64_t least =
+        base != NULL && base->appends_all && admits_by_room(self) ? LOOK_EVERY_BYTES : 0;
+    return self->need > self->reserved + least ? self->need - self->reserved : least;
+}
+
 /* Large values need adjacent pages, and so does the image. */
 static uint64_t room_for_large_values(const struct applier *self)
 {

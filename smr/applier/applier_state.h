@@ -240,6 +240,8 @@ void applier_note_saved_live(struct applier *self, uint64_t live_bytes);
 uint64_t applier_reusable_bytes(const struct applier *self);
 bool applier_must_wait(struct applier *self);
 struct applier_limit applier_limit_of(const struct applier *self);
+/* Returns the free bytes of the disk that the log has to leave to the next checkpoint. */
+uint64_t applier_unreserved_need(const struct applier *self);
 /* Returns true if a checkpoint that is only to make room would take more than it frees. */
 bool applier_spares_view(const struct applier *self);
 void applier_press(struct applier *self, wire_time now, struct smr_out *out);
