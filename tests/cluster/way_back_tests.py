@@ -16,7 +16,6 @@ from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_USAGE, in_own_network, run
 from keys_tests import make_keys
 from machines import Machines
 from nodes import flags_of, wipe
-from hosts.layout import Setup
 from lab import cluster as local, partitioning
 from lab.checks import Place, end, figure, require, wait_level, wait_until
 from lab.guests import python_module
@@ -31,8 +30,8 @@ FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff, releases.
 def replace(cluster: local.Cluster, name: str, build: str, compatible_with: str = "") -> None:
     """Restarts a node with that build and setting."""
     end(cluster, name)
-    variables = Setup({}, None, compatible_with=compatible_with).environment   # as madkv-cluster gives it
-    cluster.restart(name, env={"MADKV_COMPATIBLE_WITH": "", **variables}, build=build)
+    variable = "MADKV_WAY_BACK" if compatible_with == "0.5.0" else "MADKV_COMPATIBLE_WITH"   # as madkv-cluster gives it
+    cluster.restart(name, env={"MADKV_COMPATIBLE_WITH": "", variable: compatible_with}, build=build)
     cluster.wait_healthy()
 
 

@@ -132,7 +132,8 @@ def beside(stores: Results, other: str) -> str:
     """Says how MadKV's rates compare with another store's, at their worst point and at their best."""
     ratios = sorted((stores["madkv"][key]["tput"] / stores[other][key]["tput"], name.replace(", ", " with "))
                     for key, name in point_names("acw"))
-    ends = (f"{value:.1f} ({name} client{'' if name.endswith(' 1') else 's'})" for value, name in (ratios[0], ratios[-1]))
+    ends = (f"{value:.1f} ({name} client{'' if name.endswith(' 1') else 's'})"
+            for value, name in (ratios[0], ratios[-1]))
     return f"| {STORES[other]} | {' | '.join(ends)} |"
 
 
@@ -364,6 +365,12 @@ CURVES_WIDTH, CURVES_HEIGHT, CURVES_A_ROW = 280, 180, 3
 POINT_GAP, CURVE_HEIGHT, CURVES_MARGIN = 80, 110, 30
 
 
+def is_lower(cell: Results, place: int, stores: Results) -> bool:
+    """The lower of two points has its label below, so that close ones do not overprint."""
+    return any(other["tput"] > cell["tput"] > 0 for points in stores.values()
+               for other in list(points.values())[place:place + 1])
+
+
 def curves(index: int, name: str, stores: Results) -> Iterable[str]:
     """A vertical stroke goes from the slowest run of a point to the fastest."""
     left = CURVES_MARGIN + CURVES_WIDTH * (index % CURVES_A_ROW)
@@ -379,10 +386,8 @@ def curves(index: int, name: str, stores: Results) -> Iterable[str]:
             ends = [bottom - scale * run["tput"] for run in cell["runs"]]
             line += f"{across},{height:.0f} "
             yield f'<path d="M{across} {min(ends):.0f}V{max(ends):.0f}" stroke="{colour}"/>'
-            # The lower of two points has its label below, so that close ones do not overprint.
-            is_lower = any(other["tput"] > cell["tput"] > 0 for all_points in stores.values()
-                           for other in list(all_points.values())[place:place + 1])
-            yield (f'<text x="{across + 4}" y="{min(height + 13, bottom - 2) if is_lower else height - 5:.0f}" '
+            height = min(height + 13, bottom - 2) if is_lower(cell, place, stores) else height - 5
+            yield (f'<text x="{across + 4}" y="{height:.0f}" '
                    f'fill="{colour}">{rounded(cell["tput"]) if cell["tput"] else "fails calls"}</text>')
             if store == "madkv":
                 yield f'<text x="{across}" y="{bottom + 14}" text-anchor="middle">{cell["clients"]:,}</text>'
