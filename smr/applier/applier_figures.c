@@ -9,6 +9,7 @@ static void checkpoint_figures(const struct applier *self, wire_time now, struct
     wire_figure_number(out, "checkpoint.under_way", self->image != NULL);
     wire_figure_number(out, "checkpoint.failing", applier_is_failing(self));
     wire_figure_number(out, "checkpoint.unsaved_slots", self->applied - self->saved);
+    wire_figure_number(out, "checkpoint.due_bytes", self->checkpointing.changed_bytes);
     wire_figure_number(out, "state.reusable_bytes", applier_reusable_bytes(self));
     wire_figure_number(out, "state.reserved_bytes", self->reserved);
     wire_figure_number(out, "applier.write_gap_us", (uint64_t)self->gap);

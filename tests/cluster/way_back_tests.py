@@ -125,7 +125,7 @@ def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None
     with place.cluster(1, 1, 1, manager_args=setting) as cluster:
         servers = partitioning.order(cluster, 2, "--without_tags")
         place_of_flag = servers["s1.0"].index("--compatible_with")
-        servers["s1.0"][place_of_flag:place_of_flag + 2] = ["--allow_admin"]
+        servers["s1.0"][place_of_flag:place_of_flag + 2] = ["--allow_admin", "--memory_mb", "8192"]
         partitioning.start(cluster, servers)
         partitioning.run(cluster, 2)
         end(cluster, "m.0")
@@ -137,6 +137,7 @@ def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None
         for name in cluster.servers:
             wait_features(cluster, name, FEATURES[releases.FORMAT_10])
         wait_notices(cluster, "way_back_open")
+        require(figure(cluster, "s1.0", "checkpoint.due_bytes") == 32 << 20, "a state in LMDB has large checkpoints")
         finalize = ["--manager_addrs", cluster.manager_addrs, "finalize"]
         run("madkv-admin", finalize).refused(EXIT_FAILED, "s0.0", "--allow_admin", "nothing was changed")
         end(cluster, "s0.0")
@@ -147,6 +148,7 @@ def test_new_partition_inherits_the_setting_until_finalize(place: Place) -> None
             wait_features(cluster, name, ALL_FEATURES)
         replace(cluster, "s1.0", this_build())
         wait_notices(cluster)
+        require(figure(cluster, "s1.0", "checkpoint.due_bytes") == 64 << 20, "checkpoints do not follow the memory")
 
 
 @pytest.mark.parametrize("release", releases.since(releases.FORMAT_10))
