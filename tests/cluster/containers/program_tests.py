@@ -122,7 +122,8 @@ def test_node_is_not_live_while_its_disk_hangs(place):
     with place.cluster(1, 1, 1, disks=disks, server_args=["--probe_listen", address]) as cluster:
         wait_until("ready", lambda: get(host, port, "/ready")[0] == 200)
         disks.tell("s0.0", "sync delay=3600000")
-        wait_until("writing its log", lambda: cluster.status() and "s0.0/data.mdb" in "".join(disks.strikes("s0.0")))
+        wait_until("writing its log",
+                   lambda: cluster.status() and any("/state/" not in line for line in disks.strikes("s0.0")))
         wait_until("stuck", lambda: get(host, port, "/live") == (503, "its acceptor has been stuck for over 10 s\n"))
         require(get(host, port, "/ready")[0] == 503, "it is ready, but not live")
         disks.tell("s0.0")
