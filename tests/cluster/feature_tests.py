@@ -95,10 +95,10 @@ def test_released_programs_leave_the_directories_of_a_new_cluster_as_they_are(pl
     with place.cluster(1, 1, 1) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
         once(flags, "incr", "visits")
-        for name in ("s0.0", "m.0"):
+        for name, found in (("s0.0", "format 12"), ("m.0", "format 11")):
             end(cluster, name)
             run(cluster.topology.program(name), flags_of(cluster, name), build=released).refused(
-                EXIT_IDENTITY, "format 12", "nothing in it was changed")
+                EXIT_IDENTITY, found, "nothing in it was changed")
             cluster.restart(name)
         require(once(flags, "incr", "visits") == b"2\n", "another sum")
 
