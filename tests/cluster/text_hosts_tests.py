@@ -37,7 +37,7 @@ class Reader:
         self.shells = ("sh hosts", "sh systemd") if isinstance(machines, DebianMachines) else ("sh hosts",)
         if not isinstance(machines, DebianMachines):
             machines.use_packages()
-        self.follow("4-running.md", "Start")
+        self.follow("4-running.md", "Write the hosts file", "Start")
         self.follow("runbook.md", "Before you begin")
 
     def type(self, commands):
