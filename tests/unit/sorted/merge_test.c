@@ -177,7 +177,7 @@ TEST(test_no_checkpoint_waits_for_a_whole_merge)
         written_max = world->disk->written - written > written_max ? world->disk->written - written
                                                                    : written_max;
     }
-    ck_assert_uint_le(written_max, 2 * world->sizes.file_bytes_max);
+    ck_assert_uint_le(written_max, world->sizes.file_bytes_max);
 }
 
 static bool skip_none(void *context, struct span key)
