@@ -140,8 +140,8 @@ bool sim_version_is_founder(const struct sim *sim, struct sim_node *node)
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node)
 {
     struct smr_timing timing = sim->weather.timing;
-    if (node->old)
-        timing.ping = 0;
+    if (node->old) /* it knows neither PING nor FLUSH, so it waits for no answer to them */
+        timing.ping = timing.flush = 0;
     if (sim->weather.own_leases == 0)
         return timing;
     timing.lease = (50 + (wire_time)sim_below(sim, SMR_LEASE_MAX / WIRE_MS - 49)) * WIRE_MS;
