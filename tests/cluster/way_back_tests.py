@@ -52,6 +52,8 @@ def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol
             cluster.build = this_build()
             for name in cluster.names:
                 replace(cluster, name, this_build(), NAMES[release])
+                notices = cluster.wait_for("showing notices", lambda status: status["notices"])
+                require("way_back_at_risk" not in str(notices), f"a node of the release is blamed: {notices}")
                 load.wait(CALLS)
             for name in cluster.names:
                 wait_features(cluster, name, figure(cluster, name, "api.features_known") & FEATURES[release])

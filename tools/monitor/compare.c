@@ -120,9 +120,18 @@ bool compare_has_closed(const struct compare_way_back *way, const struct picture
     return way->node != NULL && (used_features(group) & way->lacked) != 0;
 }
 
+/* A node of the release itself needs no setting. */
+static bool runs_release(const struct picture_replica *replica, const char *release)
+{
+    char version[VERSION_BYTES];
+    return version_of(replica, version) &&
+           span_equal(span_of(version, strcspn(version, "+")), span_text(release));
+}
+
 bool compare_may_close(const struct compare_way_back *way, const struct picture_replica *replica)
 {
     return way->node != NULL && !names_release(replica, way->release) &&
+           !runs_release(replica, way->release) &&
            (picture_figure(replica, "api.features_offered").known ||
             (known_features(replica).value & way->lacked) != 0);
 }
