@@ -64,7 +64,7 @@ static void put_all(const char *keys, struct span value, uint64_t life)
     char names[WIRE_SMALL_CHECK_KEYS_MAX][2];
     struct wire_check check = {.effect_count = strlen(keys)};
     struct wire_writer body = {0};
-    for (size_t i = 0; i < check.effect_count; i++) {
+    for (size_t i = 0; keys[i] != '\0'; i++) {
         names[i][0] = 'k';
         names[i][1] = keys[i];
         check.effects[i] = (struct wire_effect){

@@ -59,6 +59,7 @@ static uint64_t expiry_in(struct span head)
 
 unsigned world_below(struct world *self, unsigned end)
 {
+    REQUIRE(end > 0);
     return (unsigned)wire_random_below(&self->dice, end);
 }
 
