@@ -99,9 +99,9 @@ TEST(test_applier_stands_still_while_a_snapshot_is_installed)
     ck_assert_uint_eq(m->applied.saved, 9);
     ck_assert_uint_eq(stand_figure(applier, "machine.count"), 77);
     ck_assert_uint_eq(stand_figure(applier, "applier.log_time_ms"), 123);
-    for (wire_slot slot = 10; slot < 5 + WIRE_WINDOW_SLOTS; slot++)
+    for (wire_slot slot = 10; slot < 5 + WIRE_FEED_SLOTS; slot++)
         feed_chosen(applier, slot);
-    ck_assert_uint_eq(smr_applier_applied(applier->role), 4 + WIRE_WINDOW_SLOTS);
+    ck_assert_uint_eq(smr_applier_applied(applier->role), 4 + WIRE_FEED_SLOTS);
     stand_free(applier);
 }
 
