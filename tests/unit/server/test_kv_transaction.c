@@ -499,8 +499,8 @@ TEST_LOOP(test_merged_transactions_commit_as_if_one_ran_after_the_other, 0, 2)
                         begin_adding("sum", "c", 1),         begin_adding("a", "d", 1),
                         begin_adding("a", "sum", INT64_MAX), begin_adding("a", "e", 1)};
     tx_write(all[3], &(struct wire_effect){.kind = WIRE_EFFECT_DELETE, .key = span_text("sum")});
-    found(all[5],
-          tx_scan(all[5], &(struct wire_range){.bounds = {span_text("x"), span_text("y")}}));
+    const struct wire_range beyond = {.bounds = {.from = span_text("x"), .to = span_text("y")}};
+    found(all[5], tx_scan(all[5], &beyond));
     for (size_t i = 1; i < 6; i++) {
         ck_assert_int_eq(tx_merge(all[0], all[i]), i == 1 ? TX_OK : TX_INVALID);
         tx_free(all[i]);
@@ -510,7 +510,7 @@ TEST_LOOP(test_merged_transactions_commit_as_if_one_ran_after_the_other, 0, 2)
     ck_assert_int_eq(complete(all[0], tx_commit(all[0], now)), _i == 0 ? TX_OK : TX_CONFLICT);
     tx_free(all[0]);
     struct tx *reader = begin(false);
-    const struct wire_range rest = {.bounds = {span_text("c"), span_text("z")}};
+    const struct wire_range rest = {.bounds = {.from = span_text("c"), .to = span_text("z")}};
     ck_assert_str_eq(found(reader, tx_scan(reader, &rest)), _i == 0 ? "sum=3 " : "");
     tx_free(reader);
 }
