@@ -22,6 +22,7 @@ from nodes import IN_LMDB
 from space_tests import bad_disks, take_all_space
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
+from lab.orders import order_checkpoint
 
 SIZES = (300, 1800, 3000, 8000, 20000, 100000, 400000, 1 << 20)
 PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
@@ -160,7 +161,7 @@ def test_full_cluster_has_a_way_out(place, seed):
 @pytest.mark.parametrize("protocol", ["raft", "multipaxos", "quepaxa"])
 def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
     """Only the leader's disk knows that the write is chosen. A snapshot would fit on neither follower's disk."""
-    with place.cluster(1, 1, 3, protocol=protocol, server_args=SMALL) as cluster, \
+    with place.cluster(1, 1, 3, protocol=protocol, server_args=[*SMALL, "--allow_admin"]) as cluster, \
             on_small_disks(cluster, cluster.servers, "size=90m,mode=700"):
         user = User(cluster, random.Random(1))
         user.fill(100000)
@@ -178,8 +179,7 @@ def test_full_followers_that_crash_after_a_write_serve_again(place, protocol):
         for name in followers:  # a kill waits for the end, and the other follower would hear a heartbeat meanwhile
             cluster.pause(name)
         kill(cluster, *followers)
-        wait_until("saved", lambda: figure(cluster, leader, "applier.saved_slot")
-                   >= figure(cluster, leader, "applier.applied_slot"))
+        order_checkpoint(cluster, leader)  # none is due if a compaction has given it room
         kill(cluster, leader)
         user.start_servers()
         user.require_pairs()

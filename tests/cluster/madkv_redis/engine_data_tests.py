@@ -98,7 +98,8 @@ def test_engine_notices_that_redis_writes_to_another_file(place):
         with socket.socket(socket.AF_UNIX) as control, control.makefile("rb") as answers:
             control.connect(f"/proc/self/fd/{inside}/socket")
             control.sendall(b"AUTH madkv %s\r\nBGREWRITEAOF\r\n" % re.search(r">(\w+)", read(settings))[1].encode())
-            require(answers.readline() == b"+OK\r\n" and answers.readline()[:1] == b"+", "Redis refuses")
+            said = answers.readline(), answers.readline()  # empty if the owner has ended Redis before it answered
+            require(not any(line.startswith(b"-") for line in said), f"Redis refuses: {said}")
         os.close(inside)
         require(owner.call("RPUSH", "queue", 2) == 2, "the push fails")
         owner.wait_says("stopped writing its changes to the file")
