@@ -62,5 +62,7 @@ SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for na
      "if (!self->is_sorted && files->conversion.phase != CONVERSION_SWITCHING)", "if (false)", REAL),
     ("start keeps files that no list names", FILES, "        folder_remove(files, id);\n", "        return;\n", REAL),
     ("start removes files whose list is lost", FILES, "if (stored != NULL || has_image)", "if (true)", REAL),
+    ("merges use up the reserve", "actors/storage/files/files_room.c", "atomic_load(&files->least_reserve)",
+     "atomic_exchange(&files->least_reserve, 0)", REAL),
     ("writes never get the reserve", FOLDER, "= shrink_reserve(self, bytes);", "= false;", REAL),
 ]]

@@ -42,6 +42,7 @@ struct files {
     struct sorted_list *committing; /* what LMDB may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
     uint64_t reserved_for;          /* the most bytes that the applier has asked the reserve for */
+    _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need of it */
     /* The checkpointer's own. */
     uint64_t pairs;                            /* as announced for the next checkpoint */
     uint64_t bytes;                            /* likewise */
@@ -125,6 +126,8 @@ uint64_t files_free_bytes(void *base);
 struct smr_base_size files_size(void *base, uint64_t live_bytes);
 struct smr_base_space files_space(void *base, uint64_t bytes);
 uint64_t files_reserve(void *base, uint64_t bytes);
+/* Brings the reserve back to least_reserve. Returns false at a quota. */
+bool files_refill_reserve(struct files *files);
 void files_figures(const void *base, struct wire_writer *out);
 
 /* --- conversion.c: the checkpointer's thread, while the pairs are in LMDB --------------------- */

@@ -93,6 +93,11 @@ static uint64_t in_steps(uint64_t bytes)
     return (bytes / STEP_BYTES + 1) * STEP_BYTES;
 }
 
+bool files_refill_reserve(struct files *files)
+{
+    return folder_reserve(&files->folder, atomic_load(&files->least_reserve), STORE_START_BYTES);
+}
+
 /* It takes what accepted writes, deletes and merges need on any disk, since the logs have to leave that
  * anyway. For writes in flight it takes only what the logs can spare. On an ample disk it keeps what the
  * largest checkpoint has needed, which saves system calls. */
@@ -103,8 +108,9 @@ uint64_t files_reserve(void *base, uint64_t bytes)
     struct folder *folder = &files->folder;
     const uint64_t floor = FLOOR_BYTES + merge_room(self);
     const uint64_t accepted = less(bytes, WIRE_WINDOW_BYTES / 2) / STEP_BYTES * STEP_BYTES;
+    atomic_store(&files->least_reserve, floor + accepted);
     const bool is_given =
-        folder_reserve(folder, floor + accepted, STORE_START_BYTES) &&
+        files_refill_reserve(files) &&
         folder_reserve(folder, in_steps(floor + bytes), base_room_left_to_logs(&self->room));
     atomic_store(&self->is_at_quota, !is_given);
     if (bytes > files->reserved_for || disk_free_bytes(self->path) < 2 * STORE_LOW_BYTES)

@@ -59,6 +59,20 @@ static enum wire_error close_file(void *files, int handle, bool keeps)
     return error;
 }
 
+/* A merge on a short disk writes from the reserve, and could use it up between two looks of the
+ * applier. So freed space goes there at once, before another program finds it. */
+static void remove_file(void *files, uint64_t id)
+{
+    folder_remove(files, id);
+    files_refill_reserve(files);
+}
+
+static void punch_file(void *files, uint64_t id, uint64_t offset, uint64_t bytes)
+{
+    folder_punch(files, id, offset, bytes);
+    files_refill_reserve(files);
+}
+
 /* A lack of address space or of descriptors may pass, as that of disk space does. */
 static enum wire_error map_file(void *files, uint64_t id, struct span *bytes)
 {
@@ -119,8 +133,8 @@ static const struct sorted_disk_ops disk_ops = {.room = room_for,
                                                 .close = close_file,
                                                 .map = map_file,
                                                 .unmap = folder_unmap,
-                                                .remove = folder_remove,
-                                                .punch = folder_punch,
+                                                .remove = remove_file,
+                                                .punch = punch_file,
                                                 .commit = commit_list,
                                                 .read_ahead = folder_read_ahead,
                                                 .damaged = report_damage};

@@ -253,6 +253,32 @@ TEST(test_reserve_lets_deletes_free_a_full_disk)
     small_disk_run(delete_on_a_full_disk, NULL);
 }
 
+/* The applier has no look at the disk meanwhile. */
+static void merge_on_a_short_disk(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 128 * MB);
+    state.format = WIRE_RECORD_FORMAT_SORTED;
+    state.value_bytes = MODEL_LARGE_BYTES - 1;
+    state_open();
+    state_checkpoint(1);
+    state.base->ops->compaction->reserve(state.lmdb, 0);
+    state_leave_free(20 * MB);
+    while (state.lmdb->files.merged_bytes < 20 * MB) {
+        state_checkpoint(10);
+        for (int i = 0; i < 50; i++)
+            state_step();
+    }
+    state_leave_free(0);
+    state_checkpoint(100);
+    state_assert_after_restart();
+}
+
+TEST(test_merges_leave_the_reserve_for_a_disk_that_is_filled_after_them)
+{
+    small_disk_run(merge_on_a_short_disk, NULL);
+}
+
 /* `salvage` can still read them. */
 TEST(test_sorted_files_without_their_list_are_damage_and_stay)
 {
