@@ -10,7 +10,6 @@
 #define SHOW_EVERY (WIRE_SECOND / 2)  /* progress */
 #define LOST_MAX 4                    /* times that patience is doubled */
 #define RESUMED_BYTES_A_MS 10000      /* the rate at which an earlier fetch is assumed to have run */
-#define SLOWEST_BYTES_A_MS 100        /* a slower piece counts as an outage, until leaving a peer has cost work */
 #define ALONE_EVERY (30 * WIRE_SECOND) /* said if no peer has what is wanted */
 
 static const struct smr_base *base_of(const struct smr_fetch *self)
@@ -526,7 +525,8 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
     }
     memset(self->owes_since, 0, sizeof self->owes_since);
     self->took = now - self->asked;
-    wire_time longest = self->timing.piece + (wire_time)(buf_span(m->payload).size / SLOWEST_BYTES_A_MS) * WIRE_MS;
+    /* An outage counts only once leaving a peer has cost work. */
+    wire_time longest = self->timing.piece + smr_snapshot_longest_transfer(buf_span(m->payload).size);
     wire_time cost = self->lost > 0 ? self->took : wire_time_min(self->took, longest);
     self->quickest = self->quickest == 0 ? cost : wire_time_min(self->quickest, cost);
     self->spent += self->repeats == 0 ? cost : 0;

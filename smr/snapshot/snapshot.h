@@ -55,6 +55,12 @@ static inline uint64_t smr_snapshot_place(struct span key)
     return key.size == 0 ? 0 : wire_hash(key);
 }
 
+/* Returns how long so many bytes take at 100 kB a second. Any further time counts as an outage. */
+static inline wire_time smr_snapshot_longest_transfer(uint64_t bytes)
+{
+    return (wire_time)(bytes / 100) * WIRE_MS;
+}
+
 /* Of a SNAPSHOT, over all it says but who sends it. */
 uint64_t smr_snapshot_checksum(const struct wire_message *message);
 

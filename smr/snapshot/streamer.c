@@ -220,12 +220,14 @@ static void say_sent(const struct streamer *self, struct smr_out *out)
 }
 
 /* Keeps other readers out for a while. A majority may wait for one of them, and this reader may be dead or deaf. So a repeated
- * question earns no time. A new one protects the view for about as long as the reader has worked on it. A backup
- * has the view to itself, but only up to its last piece: the next backup may follow at once. */
+ * question earns no time. A new one protects the view for about as long as the reader has worked on it, outages apart.
+ * A backup has the view to itself, but only up to its last piece: the next backup may follow at once. */
 static void reserve(struct streamer *self, wire_time now, const struct wire_message *ask, const struct wire_snapshot_body *piece)
 {
     uint64_t *last = &self->last_piece[ask->sender.replica];
-    wire_time worked = piece->last && piece->image ? 0 : now - self->opened;
+    wire_time worked = wire_time_min(now - self->opened, smr_snapshot_longest_transfer(self->bytes));
+    if (piece->last && piece->image)
+        worked = 0;
     if (is_own_backup(self, ask))
         self->backup_reads = piece->image || !piece->last;
     if (is_own_backup(self, ask) && !self->backup_reads) {

@@ -108,6 +108,22 @@ TEST(test_streamer_serves_the_next_peer_soon_after_the_last_piece)
     ck_assert_int_eq(answer_to(ask_of(2, SLOT + 5, 0))->type, WIRE_MESSAGE_SNAPSHOT);
 }
 
+/* The first reader takes 4 s, for many pieces or mostly for outages, and then falls silent. */
+TEST_LOOP(test_streamer_keeps_a_view_for_as_long_as_its_reader_has_worked, 0, 2)
+{
+    const bool has_worked = _i;
+    const int pieces = has_worked ? 8000 : 4;
+    for (int i = 0; i < pieces; i++) {
+        struct wire_message ask = ask_of(0, WANTED, SLOT);
+        ask.snapshot_ask.image = i % 2 == 0; /* so that no question is a repeated one */
+        stand_pass(streamer, 4 * WIRE_SECOND / pieces);
+        ck_assert_int_eq(answer_to(ask)->type, WIRE_MESSAGE_SNAPSHOT);
+    }
+    snapshot_fill(&base, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    stand_pass(streamer, 3 * WIRE_SECOND);
+    ck_assert_int_eq(answer_to(ask_of(2, SLOT + 5, 0))->type, has_worked ? WIRE_MESSAGE_SNAPSHOT_DENIED : WIRE_MESSAGE_SNAPSHOT);
+}
+
 /* That peer is deaf, or its link is slow. So it blocks no other peer, and loses nothing. */
 TEST(test_streamer_shares_the_view_of_a_peer_that_only_repeats_its_question)
 {
