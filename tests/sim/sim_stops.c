@@ -55,6 +55,21 @@ static bool was_removed_amid_write(const struct sim *sim, const struct sim_clust
     return false;
 }
 
+/* Only the simulator's bound is so small that the sessions of one client end each other. */
+static bool has_too_few_sessions(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    const uint32_t bound = sim->weather.session_count_max;
+    for (int i = 0; i < sim->client_count && bound > 0; i++) {
+        const struct group *used = group_find(sim->clients[i].core, group->group);
+        uint32_t sessions = 0;
+        for (uint8_t k = 0; used != NULL && k < used->session_count; k++)
+            sessions += used->sessions[k].writes > 0;
+        if (sessions > bound)
+            return true;
+    }
+    return false;
+}
+
 /* The absent replica may run an older version. Only a founder knows that the group is new. */
 static bool awaits_version(const struct sim *sim, const struct sim_cluster_group *group)
 {
@@ -129,6 +144,7 @@ static const struct stop {
     {awaits_version, NOTICE_FEATURES_WAIT, start_replicas, COUNTER(stops_for_upgrade)},
     {is_catching_up, TROUBLE_BEHIND, NULL, COUNTER(stops_for_transfer)},
     {was_removed_amid_write, NO_PROBLEM, NULL, COUNTER(stops_for_removal)},
+    {has_too_few_sessions, NO_PROBLEM, NULL, COUNTER(stops_for_sessions)},
 };
 
 static bool names(const struct picture_trouble *found, size_t count, const struct stop *stop,
