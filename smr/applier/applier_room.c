@@ -17,6 +17,7 @@
 #define IN_FLIGHT_BYTES ((uint64_t)WIRE_WINDOW_BYTES)
 /* While a view is open on a full disk, a checkpoint waits for so much of the log. */
 #define VIEWED_LOG_BYTES ((size_t)1024 * 1024)
+#define UNRESERVED_BYTES_MIN ((uint64_t)1024 * 1024) /* see applier_unreserved_need */
 #define COPY_SHARE 4 /* of the spare room, that one command may copy */
 #define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
 /* Bounds of the time that a checkpoint is expected to take. */
@@ -101,7 +102,7 @@ uint64_t applier_unreserved_need(const struct applier *self)
 {
     const struct smr_base *base = self->machine.base;
     uint64_t least =
-        base != NULL && base->appends_all && admits_by_room(self) ? LOOK_EVERY_BYTES : 0;
+        base != NULL && base->appends_all && admits_by_room(self) ? UNRESERVED_BYTES_MIN : 0;
     return self->need > self->reserved + least ? self->need - self->reserved : least;
 }
 

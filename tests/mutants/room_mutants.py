@@ -7,6 +7,7 @@ UNIT, FILES = "unit-smr", "unit-space"
 ROOM_MUTANTS = [
     ("room: growth goes on while checkpoints fail", APPLIER, "applier_is_failing(self) || self->starved",
      "false", UNIT),
+    ("room: log takes writes after the disk was filled", APPLIER, "? UNRESERVED_BYTES_MIN : 0", "? 0 : 0", UNIT),
     ("room: free pages take any value", APPLIER, "if (space->fresh_bytes >= need)",
      "if (space->fresh_bytes + space->reusable_bytes >= need)", UNIT),
     ("room: few gaps take any number of values", APPLIER, "room_for_large_values(self) >= need ?", "true ?", UNIT),
