@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "wire/base/version.h"
 #include "wire/log/feature.h"
 
 enum { VERSION_BYTES = 64 };
@@ -124,8 +125,7 @@ bool compare_has_closed(const struct compare_way_back *way, const struct picture
 static bool runs_release(const struct picture_replica *replica, const char *release)
 {
     char version[VERSION_BYTES];
-    return version_of(replica, version) &&
-           span_equal(span_of(version, strcspn(version, "+")), span_text(release));
+    return version_of(replica, version) && wire_version_is_of(version, release);
 }
 
 bool compare_may_close(const struct compare_way_back *way, const struct picture_replica *replica)
