@@ -48,7 +48,7 @@ def test_failover_measures_how_long_clients_wait(place):
 @pytest.mark.skipif(IS_SANITIZED, reason="a sanitizer takes memory of its own")
 @pytest.mark.parametrize("scene", ["swaps", "replay", "pairs", "together"])
 def test_costliest_calls_leave_servers_within_their_memory(place, scene):
-    """The tool fails at 400 MB. No call of the bystander fails."""
+    """The tool fails at its limits. No call of the bystander fails."""
     row = run_tool("bench/memory", "256", scene, cwd=place.directory).succeeded().splitlines()[-1]
     require(row.endswith("| 0 |"), row)
 
