@@ -1,7 +1,7 @@
 /* The comparison: are the pairs in the base all of those that its image was made with?
  *
- * Each value has a hash, so a damaged value is noticed when it is read. A bit that flips in the
- * index above the pairs may hide one, and a read of it then says "not there". Only a sum over all
+ * Each value has a hash, so a damaged value is noticed when it is read. But in LMDB a bit that
+ * flips in the index may hide a pair, and a read of it then says "not there". Only a sum over all
  * pairs shows that. So every pair is summed up some minutes after the start, and then about once an
  * hour, and the totals are compared with those in the image (fits of smr/machine.h). If they differ
  * the base loses everything it has (lose of smr/base.h): until then a hidden pair is wrongly absent

@@ -395,17 +395,6 @@ TEST(test_checkpoint_begins_when_enough_log_was_applied)
     buf_unref(&one);
 }
 
-/* So the log refuses writes once another program has taken all free space. */
-TEST(test_base_without_pages_always_needs_some_of_the_disk)
-{
-    base.appends_all = true;
-    begin_life(never);
-    stand_forget(stand);
-    feed_slots(1, 1);
-    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR, 0);
-    ck_assert_uint_ge(m->applied.need, 1024 * 1024);
-}
-
 /* The log cannot be cut before, and takes the rest. */
 TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_it)
 {

@@ -16,7 +16,7 @@
 enum { PAGE = 4096, SMALL = PAGE - SMR_BASE_VALUE_HEAD_BYTES, GAP = 20000, FULL = -1 };
 
 static struct stand *stand;
-static struct smr_base base;
+static struct smr_base base, with_file;
 static struct smr_base_space space;
 static size_t unsaved_bytes;
 static uint64_t room_bytes; /* of the disk */
@@ -90,7 +90,6 @@ static void begin_applier(uint32_t group)
                                                        .figures = no_figures};
     static struct smr_base_ops base_ops;
     static struct smr_machine_ops machine_ops;
-    static struct smr_base with_file;
     struct smr_config config = stand_config(3);
     struct smr_machine machine = counting_machine_new();
     base = smr_memory_base_new();
@@ -131,6 +130,16 @@ static void look_again(void)
 }
 
 TEST_CASE("smr room", "applier", .teardown = end_applier);
+
+/* So the log refuses writes once another program has taken all free space. */
+TEST(test_base_without_pages_always_needs_some_of_the_disk)
+{
+    begin_applier(0);
+    with_file.appends_all = true;
+    feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2}, .payload = batch_of(NULL)));
+    stand_settle(stand);
+    ck_assert_uint_ge(stand_find(stand, WIRE_MESSAGE_APPLIED)->applied.need, MB);
+}
 
 static const struct {
     struct smr_base_space space;
