@@ -96,7 +96,7 @@ def count_all(build: str, table: Table, progress: Progress) -> None:
         client.finish()
         cluster.terminate(SERVER, meters.LIMIT_S)
         leave_page_cache(cluster.data_path(SERVER))
-        cluster.restart(SERVER)
+        cluster.restart(SERVER, shares.memory_flags(build, MEMORY_BYTES))
         stack.enter_context(shares.with_memory(cluster.pid(SERVER), MEMORY_BYTES))
         client.prepare("hot_sessions", cluster)
         step("cold_start", lambda: client.play(1)[0])

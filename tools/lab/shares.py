@@ -5,8 +5,8 @@ import os
 import re
 from collections.abc import Iterable, Iterator
 
-from lab.cluster import ClusterError
-from lab.processes import read, write
+from lab.cluster import ClusterError, program_path
+from lab.processes import execute, read, write
 
 ROOT = "/sys/fs/cgroup"
 QUOTA_US = 1000  # in each period; the least that the kernel allows
@@ -19,6 +19,12 @@ def limited(pids: Iterable[int], share: float) -> contextlib.AbstractContextMana
     if not os.path.exists(f"{ROOT}/cgroup.controllers"):
         top, limits = f"{ROOT}/cpu", {"cpu.cfs_period_us": str(period_us), "cpu.cfs_quota_us": str(QUOTA_US)}
     return in_groups(pids, top, limits)
+
+
+def memory_flags(build: str | None, limit_bytes: int) -> list[str]:
+    """A server that joins its cgroup after its start must be told the limit, or it reads all its data ahead."""
+    usage = execute([program_path("madkv-server", build), "--help"]).succeeded()
+    return ["--memory_mb", str(limit_bytes >> 20)] if "--memory_mb" in usage else []
 
 
 def with_memory(pid: int, limit_bytes: int) -> contextlib.AbstractContextManager[None]:
