@@ -145,7 +145,8 @@ bool sim_serve_by_majority(struct sim *sim)
         if (!sim_group_is_lost(sim, &sim->groups[i]))
             continue;
         sim_pass(sim, silence_max(sim));
-        if (sim_group_is_lost(sim, &sim->groups[i]) && !sim_stop_end(sim))
+        if (sim_group_is_lost(sim, &sim->groups[i]) && sim_group_is_in_use(&sim->groups[i]) &&
+            !sim_stop_end(sim))
             return false;
     }
     return true;
