@@ -48,7 +48,7 @@ APPLICATIONS = {
     "limiter": Application("request", PARTITIONED, (20, 5, 1), BATCHED, since=(0, 5, 0)),
     "config": Application("change", PARTITIONED, (50, 10, 2), (*BATCHED, Count.LIBRARY)),
     "bulk": Application("record", PARTITIONED, (4, 2, 1), (*BATCHED, Count.CALLS, Count.ENTRIES), has_checkpoint=True),
-    "lock": Application("turn", PARTITIONED, (30, 4, 0), (Count.SERVER_SYSTEM_CALLS,)),
+    "lock": Application("turn", PARTITIONED, (30, 4, 0), (Count.SERVER_SYSTEM_CALLS, Count.WRITTEN)),
     "workers": Application("job", PARTITIONED, (20, 4, 0), (*BATCHED, Count.WRITTEN)),
     "jobs": Application("job", PARTITIONED, (60, 0, 0), since=(0, 5, 0)),
     "transfers": Application("transfer", PARTITIONED, (30, 8, 1), BATCHED),
