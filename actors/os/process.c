@@ -218,11 +218,16 @@ void process_ask_to_start_again(void)
     kill(getpid(), SIGUSR1);
 }
 
+/* `main` may never come: it may be the caller, or wait for the caller. */
 void process_start_again(void)
 {
+    enum { PATIENCE_S = 5 };
     process_ask_to_start_again();
-    for (;;)
-        pause();
+    for (unsigned left = PATIENCE_S; left > 0;)
+        left = sleep(left);
+    signal(SIGUSR1, SIG_IGN); /* discards the request, which would end the process once it is unblocked */
+    signal(SIGUSR1, SIG_DFL);
+    process_exec();
 }
 
 void process_end(void)

@@ -36,7 +36,7 @@ bool process_is_told(int seconds);
 void process_exec(void) __attribute__((noreturn));
 
 /* The same, from any thread, which goes no further: if `main` waits for signals, or is going to, it is left
- * to it, so that the others may hand over what they can in the meantime. */
+ * to it, so that the others may hand over what they can in the meantime. After 5 s the caller does it itself. */
 void process_start_again(void) __attribute__((noreturn));
 /* Likewise for a thread that `main` may be about to join: it goes on in the meantime. */
 void process_ask_to_start_again(void);
