@@ -114,7 +114,7 @@ static void stop_signals(sigset_t *set)
     sigaddset(set, SIGUSR1); /* from a thread of ours: start again */
 }
 
-static atomic_bool held;  /* these are waited for */
+static atomic_bool waits; /* `main` looks for these, and no longer waits for other threads */
 static atomic_bool again; /* a thread wants this process started again */
 
 void process_hold_signals(void)
@@ -124,7 +124,7 @@ void process_hold_signals(void)
     int failed = pthread_sigmask(SIG_BLOCK, &set, NULL);
     assert(failed == 0);
     (void)failed;
-    atomic_store(&held, true);
+    signal(SIGUSR1, SIG_DFL); /* process_exec has left it ignored */
 }
 
 /* Who ends the process if it does not end itself. */
@@ -147,6 +147,7 @@ bool process_is_told(int seconds)
 {
     sigset_t set;
     stop_signals(&set);
+    atomic_store(&waits, true);
     int got = sigtimedwait(&set, NULL, &(struct timespec){.tv_sec = seconds});
     if (got > 0)
         kill(getpid(), got);
@@ -158,6 +159,7 @@ int process_wait(void)
     sigset_t set;
     int got = 0;
     stop_signals(&set);
+    atomic_store(&waits, true);
     do {
         while (sigwait(&set, &got) != 0)
             continue;
@@ -201,6 +203,7 @@ void process_exec(void)
     ssize_t size = readlink("/proc/self/exe", path, sizeof path - 1);
     strip_deleted(path);
     close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    signal(SIGUSR1, SIG_IGN); /* another thread's request would end the process once it is unblocked */
     sigfillset(&all);
     pthread_sigmask(SIG_UNBLOCK, &all, NULL);
     if (size > 0 && arguments[0] != NULL)
@@ -212,22 +215,17 @@ void process_exec(void)
 
 void process_ask_to_start_again(void)
 {
-    if (!atomic_load(&held))
+    if (!atomic_load(&waits))
         process_exec();
     atomic_store(&again, true);
     kill(getpid(), SIGUSR1);
 }
 
-/* `main` may never come: it may be the caller, or wait for the caller. */
 void process_start_again(void)
 {
-    enum { PATIENCE_S = 5 };
     process_ask_to_start_again();
-    for (unsigned left = PATIENCE_S; left > 0;)
-        left = sleep(left);
-    signal(SIGUSR1, SIG_IGN); /* discards the request, which would end the process once it is unblocked */
-    signal(SIGUSR1, SIG_DFL);
-    process_exec();
+    for (;;)
+        pause();
 }
 
 void process_end(void)

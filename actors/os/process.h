@@ -35,8 +35,9 @@ bool process_is_told(int seconds);
  * locks and open files go, as if it had been killed and started by the same parent. */
 void process_exec(void) __attribute__((noreturn));
 
-/* The same, from any thread, which goes no further: if `main` waits for signals, or is going to, it is left
- * to it, so that the others may hand over what they can in the meantime. After 5 s the caller does it itself. */
+/* The same, from any thread, which goes no further. Once `main` has called process_is_told or process_wait, it does
+ * that, so that the other threads can hand over first. Until then the caller does it: `main` may be the caller, or
+ * wait for the caller's start or for one of its locks. */
 void process_start_again(void) __attribute__((noreturn));
 /* Likewise for a thread that `main` may be about to join: it goes on in the meantime. */
 void process_ask_to_start_again(void);

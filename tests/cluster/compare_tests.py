@@ -13,7 +13,7 @@ import releases
 from harness import EXIT_IDENTITY, EXIT_UNHEALTHY, run
 from lab import cluster as local
 from lab.checks import end, figure, kill, require, require_health_is_true, wait_until
-from nodes import come_back, restart, state_files, upgrade, wait_end
+from nodes import come_back, restart, state_files, upgrade, wait_end, wait_sorted
 
 SERVERS = ("s0.0", "s0.1", "s0.2")
 MANAGERS = ("m.0", "m.1", "m.2")
@@ -258,6 +258,7 @@ def test_verify_finds_a_damaged_pair_that_no_client_reads(place):
     with place.cluster(managers=1, server_args=["--allow_admin"]) as cluster:
         put(cluster, "a", 50, "needle")
         cluster.wait_healthy()
+        wait_sorted(cluster, "s0.2")   # a conversion would meet the damage first
         admin(cluster, "checkpoint").succeeded()
         verified = json.loads(admin(cluster, "verify", "--json").stdout)
         require([(node["node"], node["problem"]) for node in verified] ==

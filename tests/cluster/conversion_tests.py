@@ -2,6 +2,7 @@
 
 import os
 import random
+import time
 
 import pytest
 
@@ -10,8 +11,9 @@ from backup_tests import admin, dump
 from checkpoint_tests import SMALL
 from disk_tests import LARGE_DISK, on_small_disks, resize_disk
 from harness import IS_NIGHTLY, in_own_network, run
-from nodes import IN_LMDB, come_back, die_at, is_sorted, lose_disk, sorted_files, upgrade, wait_sorted
+from nodes import IN_LMDB, come_back, die_at, is_sorted, lose_disk, sorted_files, upgrade, wait_end, wait_sorted
 from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
+from repair_tests import KEY, VALUE, damage
 from runs_tests import PAIRS, Writer
 from space_tests import bad_disks
 from lab.checks import Place, end, figure, require, wait_level, wait_until
@@ -19,6 +21,7 @@ from lab.load import judged_load
 
 POINTS = ("sorted.step", "sorted.before", "sorted.after")
 CALLS = 50
+RANDOM_KILLS = 20 if IS_NIGHTLY else 3
 
 
 def test_release_converts_under_load_and_loses_power_on_the_way(place: Place) -> None:
@@ -71,20 +74,48 @@ def test_replica_without_room_stays_as_it_is_and_says_so(place: Place) -> None:
         writer.require_all_in(dump(cluster.manager_addrs), "the dump")
 
 
+def test_damage_that_a_conversion_meets_at_the_start_is_repaired(place: Place) -> None:
+    """The checkpointer takes its first step while `main` still waits for the threads to start."""
+    with place.cluster(1, 1, 3, server_args=["--allow_admin"], manager_args=["--allow_admin"], env=IN_LMDB) as cluster:
+        cluster.client().call(f"PUT {KEY} {VALUE}")
+        wait_level(cluster, "s0")
+        admin(cluster.manager_addrs, "checkpoint")
+        end(cluster, "s0.2")
+        cluster.restart("s0.2", env={"MADKV_CRASH_AT": "sorted.before"})
+        cluster.wait_healthy()
+        run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "finalize"])
+        wait_end(cluster, "s0.2", -9)
+        damage(cluster, "s0.2")
+        cluster.restart("s0.2")
+        wait_sorted(cluster, "s0.2")
+        before_damage = cluster.log("s0.2").partition("is set aside")[0]
+        require(before_damage.count("listening") == 2, f"it has met no damage during its start: {before_damage}")
+        wait_level(cluster, "s0")
+        admin(cluster.manager_addrs, "verify")
+
+
 @pytest.mark.parametrize("name, release", [
     ("segments", FORMAT_3), ("segments", FORMAT_4), ("transaction", FORMAT_6), ("repartitioned", FORMAT_8),
     ("features", FORMAT_9), ("restored", FORMAT_10), ("indexed", FORMAT_11)])
 @in_own_network
 def test_stored_release_is_converted_between_deaths(place: Place, name: str, release: str) -> None:
-    made = releases.Directories(name, release)
+    """It dies at each crash point, and at random moments before and after the switch to sorted files."""
+    made, rng = releases.Directories(name, release), random.Random(release)
     made.unpack(place.path("cluster"))
     with made.cluster(place.path("cluster"), started=False) as cluster:
-        victim = random.Random(release).choice(cluster.servers)
+        victim = rng.choice(cluster.servers)
         for node in cluster.names:
             if node != victim:
                 cluster.restart(node)
-        for point in POINTS:
+        die_at(cluster, victim, POINTS[0])
+        for point in POINTS[1:]:
+            began = time.monotonic()
             die_at(cluster, victim, point)
+            life_s = time.monotonic() - began
+            for _ in range(RANDOM_KILLS):
+                cluster.restart(victim, env={"MADKV_CRASH_AT": point})
+                time.sleep(rng.uniform(0, life_s))
+                cluster.kill(victim)
         come_back(cluster, victim)
         wait_sorted(cluster, *cluster.servers)
         made.require_pairs(cluster.client())
