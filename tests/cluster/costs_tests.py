@@ -131,6 +131,12 @@ def test_accepted_rises_are_read_as_editors_save_them():
     assert comparison.parse_accepted(text, "abc1234", ["reads"]) == {READS: comparison.Accepted(1.2, "a | b")}
 
 
+def test_row_for_all_applications_gives_way_to_a_later_one():
+    text = "abc1234 | * | runs | 1.1 | all\nabc1234 | shop | runs | 2 | one"
+    assert comparison.parse_accepted(text, "abc1234", ["reads", "shop"]) == {
+        ("reads", Count.RUNS): comparison.Accepted(1.1, "all"), SHOP: comparison.Accepted(2, "one")}
+
+
 @pytest.mark.parametrize("row, named", [
     ("0000000 | reads | runs | 1.2 | why", "a release empties"), ("abc1234 | read | runs | 1.2 | why", "'read'"),
     ("abc1234 | reads | run | 1.2 | why", "'run'"), ("abc1234 | reads | runs | 20 % | why", "'20 %'"),

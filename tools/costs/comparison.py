@@ -24,30 +24,31 @@ class Accepted:
     reason: str
 
 
-def parse_row(line: str, release: str, applications: Collection[str]) -> tuple[Cell, Accepted]:
+def parse_row(line: str, release: str, applications: Collection[str]) -> dict[Cell, Accepted]:
     cells, counts = [cell.strip() for cell in line.split("|", 4)], {count.value.lower(): count for count in Count}
     since, name, count, ratio, reason = cells if len(cells) == 5 else [""] * 5
     for given, is_right, expected in (
             (line, reason, "release | application | count | ratio | reason"),
             (since, since.lower() == release, f"{release}, the last release: a release empties this table"),
-            (name, name.lower() in applications, f"one of {', '.join(applications)}"),
+            (name, name.lower() in (*applications, "*"), f"one of {', '.join(applications)}, or * for all"),
             (count, count.lower() in counts, f"one of {', '.join(kind.value for kind in Count)}"),
             (ratio, re.fullmatch(r"[1-9][0-9]*(\.[0-9]+)?|inf", ratio), "a ratio such as 1.2, or inf")):
         if not is_right:
             raise ValueError(f"given {given!r}, expected {expected}")
-    return (name.lower(), counts[count.lower()]), Accepted(float(ratio), reason)
+    return {(each, counts[count.lower()]): Accepted(float(ratio), reason)
+            for each in applications if name.lower() in (each, "*")}
 
 
 def parse_accepted(text: str, release: str, applications: Collection[str]) -> dict[Cell, Accepted]:
     """Raises ValueError with a line's number and what is wrong with it."""
-    rows = []
+    rows = {}
     for number, line in enumerate(map(str.strip, text.removeprefix("\ufeff").splitlines()), 1):
         try:
             if line and not line.startswith("#"):
-                rows.append(parse_row(line, release, applications))
+                rows.update(parse_row(line, release, applications))
         except ValueError as error:
             raise ValueError(f"{number}: {error}") from None
-    return dict(rows)
+    return rows
 
 
 def numbers_of(tables: Tables, cell: Cell) -> tuple[float, float]:
