@@ -64,5 +64,6 @@ SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for na
     ("start removes files whose list is lost", FILES, "if (stored != NULL || has_image)", "if (true)", REAL),
     ("merges use up the reserve", "actors/storage/files/files_room.c", "atomic_load(&files->least_reserve)",
      "atomic_exchange(&files->least_reserve, 0)", REAL),
+    ("hole does not refill the reserve", FILES, "bytes);\n    files_refill_reserve(files);", "bytes);", REAL),
     ("writes never get the reserve", FOLDER, "= shrink_reserve(self, bytes);", "= false;", REAL),
 ]]

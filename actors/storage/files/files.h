@@ -42,7 +42,8 @@ struct files {
     struct sorted_list *committing; /* what LMDB may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
     uint64_t reserved_for;          /* the most bytes that the applier has asked the reserve for */
-    _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need of it */
+    /* The applier tells the checkpointer. */
+    _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need reserved */
     /* The checkpointer's own. */
     uint64_t pairs;                            /* as announced for the next checkpoint */
     uint64_t bytes;                            /* likewise */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "actors/os/crash.h"
+#include "actors/os/disk.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/state_model.h"
 #include "tests/unit/support/capture.h"
@@ -222,10 +223,8 @@ TEST(test_replica_without_room_stays_as_it_is)
     small_disk_run(wait_for_room, NULL);
 }
 
-/* Another program has taken all that was free. */
-static void delete_on_a_full_disk(void *context)
+static void open_sorted_on_a_small_disk(void)
 {
-    (void)context;
     small_disk_mount(base_directory, 128 * MB);
     state.format = WIRE_RECORD_FORMAT_SORTED;
     state.value_bytes = MODEL_LARGE_BYTES - 1;
@@ -233,6 +232,13 @@ static void delete_on_a_full_disk(void *context)
     state_checkpoint(1);
     ck_assert(state.lmdb->is_sorted);
     state.base->ops->compaction->reserve(state.lmdb, 0);
+}
+
+/* Another program has taken all that was free. */
+static void delete_on_a_full_disk(void *context)
+{
+    (void)context;
+    open_sorted_on_a_small_disk();
     state_leave_free(0);
     const uint64_t before = state.lmdb->files.file_bytes;
     for (unsigned first = 0; first < 5; first++) {
@@ -253,21 +259,27 @@ TEST(test_reserve_lets_deletes_free_a_full_disk)
     small_disk_run(delete_on_a_full_disk, NULL);
 }
 
+/* A step that frees space, by a hole or by a whole file, refills the reserve. */
+static void step_and_check_reserve(void)
+{
+    const struct files *files = &state.lmdb->files;
+    const uint64_t room = disk_free_bytes(base_directory) + files->folder.reserved;
+    state_step();
+    if (disk_free_bytes(base_directory) + files->folder.reserved > room)
+        ck_assert_uint_ge(files->folder.reserved, files->least_reserve);
+}
+
 /* The applier has no look at the disk meanwhile. */
 static void merge_on_a_short_disk(void *context)
 {
     (void)context;
-    small_disk_mount(base_directory, 128 * MB);
-    state.format = WIRE_RECORD_FORMAT_SORTED;
-    state.value_bytes = MODEL_LARGE_BYTES - 1;
-    state_open();
-    state_checkpoint(1);
-    state.base->ops->compaction->reserve(state.lmdb, 0);
+    open_sorted_on_a_small_disk();
     state_leave_free(20 * MB);
-    while (state.lmdb->files.merged_bytes < 20 * MB) {
+    for (int round = 0; state.lmdb->files.merged_bytes < 20 * MB; round++) {
+        ck_assert_int_lt(round, STEPS_MAX);
         state_checkpoint(10);
         for (int i = 0; i < 50; i++)
-            state_step();
+            step_and_check_reserve();
     }
     state_leave_free(0);
     state_checkpoint(100);
