@@ -7,7 +7,6 @@ The 300,000 sessions take ten times the budget of the index of TTLs (16 MiB), an
 import contextlib
 import functools
 import glob
-import os
 import subprocess
 from collections.abc import Callable, Iterator
 
@@ -59,13 +58,6 @@ def read_amid(command: list[str], reader: player.Player) -> int:
         return sessions
 
 
-def leave_page_cache(directory: str) -> None:
-    for path in filter(os.path.isfile, glob.glob(f"{directory}/**", recursive=True)):
-        with open(path, "rb") as file:
-            os.fsync(file.fileno())
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
 def count_all(build: str, table: Table, progress: Progress) -> None:
     with contextlib.ExitStack() as stack:
         cluster = local.Cluster(1, 1, 1, build=build, server_args=["--allow_admin"]).start()
@@ -95,7 +87,7 @@ def count_all(build: str, table: Table, progress: Progress) -> None:
         step("load", load)
         client.finish()
         cluster.terminate(SERVER, meters.LIMIT_S)
-        leave_page_cache(cluster.data_path(SERVER))
+        shares.leave_page_cache(cluster.data_path(SERVER))
         cluster.restart(SERVER, shares.memory_flags(build, MEMORY_BYTES))
         stack.enter_context(shares.with_memory(cluster.pid(SERVER), MEMORY_BYTES))
         client.prepare("hot_sessions", cluster)

@@ -1,6 +1,7 @@
 """Gives processes a fixed small share of a processor or of the memory, by cgroups of version 1 or 2. It needs root."""
 
 import contextlib
+import glob
 import os
 import re
 from collections.abc import Iterable, Iterator
@@ -25,6 +26,14 @@ def memory_flags(build: str | None, limit_bytes: int) -> list[str]:
     """A server that joins its cgroup after its start must be told the limit, or it reads all its data ahead."""
     usage = execute([program_path("madkv-server", build), "--help"]).succeeded()
     return ["--memory_mb", str(limit_bytes >> 20)] if "--memory_mb" in usage else []
+
+
+def leave_page_cache(directory: str) -> None:
+    """The next reads of the files in that directory come from the disk."""
+    for path in filter(os.path.isfile, glob.glob(f"{directory}/**", recursive=True)):
+        with open(path, "rb") as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def with_memory(pid: int, limit_bytes: int) -> contextlib.AbstractContextManager[None]:
