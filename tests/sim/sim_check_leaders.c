@@ -74,6 +74,9 @@ void sim_check_resumed(struct sim *sim, const struct sim_node *node)
         return; /* the disk is well again, or too many lost theirs */
     if (!others_could_elect(sim, node))
         return;
+    if (group->protocol == WIRE_PROTOCOL_QUEPAXA &&
+        sim->now - group->called_at > 3 * sim->weather.timing.silence_min)
+        return; /* it has no election timeout, and without calls it measures slowly (smr/lag/lag.h) */
     if (sim_node_leads(node) || !sim_check_has_leader(sim, group))
         sim_fail(sim, "node %d: its disk stalls, and nobody else leads in time", node->index);
     if (group->agreement.applied <= node->applied_then)
