@@ -68,15 +68,6 @@ bool disk_has_room(const char *directory, uint64_t bytes)
     return has_room;
 }
 
-int disk_sync_directory(const char *path)
-{
-    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int code = directory < 0 || fsync(directory) != 0 ? errno : 0;
-    if (directory >= 0)
-        close(directory);
-    return code;
-}
-
 void disk_figures(int directory, struct wire_writer *out)
 {
     struct statvfs system;

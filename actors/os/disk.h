@@ -20,7 +20,4 @@ bool disk_allocate(int file, uint64_t offset, uint64_t bytes);
  * megabyte, since the free bytes do not show a user's quota. */
 bool disk_has_room(const char *directory, uint64_t bytes);
 
-/* Makes the entries of the directory durable: names that were made, changed or removed. 0 or errno. */
-int disk_sync_directory(const char *path);
-
 #endif

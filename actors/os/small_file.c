@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "actors/os/disk.h"
 #include "wire/base/hash.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -107,7 +107,7 @@ static int replace(const char *directory, const char *name, struct span bytes)
         code = errno;
     if (code != 0)
         unlink(next);
-    return code != 0 ? code : disk_sync_directory(directory);
+    return code != 0 ? code : wire_flush_directory(directory);
 }
 
 int small_file_write(const char *directory, const char *name, struct span content)

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/os/disk.h"
 #include "actors/storage/files/folder.h"
+#include "wire/cli/flush.h"
 
 #define STATE "state"
 #define DAMAGED "state.damaged"
@@ -26,11 +26,11 @@ static int empty(const char *directory, const char *name)
             return errno;
     }
     snprintf(path, sizeof path, "%s/%s", directory, name);
-    int code = disk_sync_directory(path); /* the list of sorted files goes before they do */
+    int code = wire_flush_directory(path); /* the list of sorted files goes before they do */
     if (code == 0)
         code = folder_empty(path);
     if (code == 0)
-        code = disk_sync_directory(path);
+        code = wire_flush_directory(path);
     return code == ENOENT ? 0 : code;
 }
 
@@ -49,7 +49,7 @@ int aside_put(const char *directory)
         return empty(directory, STATE);
     snprintf(from, sizeof from, "%s/" STATE, directory);
     snprintf(to, sizeof to, "%s/" DAMAGED, directory);
-    return rename(from, to) != 0 ? errno : disk_sync_directory(directory);
+    return rename(from, to) != 0 ? errno : wire_flush_directory(directory);
 }
 
 int aside_remove(const char *directory)
@@ -61,7 +61,7 @@ int aside_remove(const char *directory)
     snprintf(path, sizeof path, "%s/" DAMAGED, directory);
     if (rmdir(path) != 0)
         return errno == ENOENT ? 0 : errno;
-    return disk_sync_directory(directory);
+    return wire_flush_directory(directory);
 }
 
 int aside_wipe(const char *directory)

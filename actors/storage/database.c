@@ -18,6 +18,7 @@
 
 #include "actors/os/disk.h"
 #include "actors/storage/lock.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 #include "wire/base/span.h"
 
@@ -87,7 +88,7 @@ static int replace_file(const char *directory)
      * process, such as `mdb_stat`, has the lock file open. */
     if (path_of(directory, "lock.mdb", path) && unlink(path) != 0 && errno != ENOENT)
         return errno;
-    return disk_sync_directory(directory);
+    return wire_flush_directory(directory);
 }
 
 /* LMDB maps the lock file, so a page of it without space on the disk is a SIGBUS. The next one gets
@@ -234,7 +235,7 @@ enum wire_error database_open(MDB_env *env, const char *directory, unsigned flag
     int code = writes && !database_is_there(directory) ? make(directory) : 0;
     /* A process that put the file there may have died before its name was durable. */
     if (code == 0 && writes)
-        code = disk_sync_directory(directory);
+        code = wire_flush_directory(directory);
     if (code == 0)
         return database_reopen(env, directory, flags, problem, room);
     explain(code, problem, room);

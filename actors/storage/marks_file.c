@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "actors/os/disk.h"
 #include "actors/os/small_file.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 struct wire_marks marks_file_read(const char *directory)
@@ -30,7 +30,7 @@ static int remove_file(const char *directory)
     char path[PATH_MAX];
     if (snprintf(path, sizeof path, "%s/" MARKS_FILE, directory) >= (int)sizeof path)
         return ENAMETOOLONG;
-    return unlink(path) != 0 && errno != ENOENT ? errno : disk_sync_directory(directory);
+    return unlink(path) != 0 && errno != ENOENT ? errno : wire_flush_directory(directory);
 }
 
 int marks_file_write(const char *directory, const struct wire_marks *marks)

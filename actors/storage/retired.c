@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/os/disk.h"
 #include "actors/storage/marks_file.h"
 #include "wire/base/figures.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 #define OUTDATED "outdated"
@@ -37,7 +37,7 @@ int retired_order(const char *directory, enum wire_error why)
                                 : OVERRULED ORDER);
     if (mkdir(order, FOLDER_MODE) != 0 && errno != EEXIST)
         return errno;
-    return disk_sync_directory(directory);
+    return wire_flush_directory(directory);
 }
 
 /* The state goes first: a state without a log looks like damage (actors/node.c). */
@@ -49,12 +49,11 @@ static int move_files(const char *directory, const char *order, bool keeps_log)
     char from[PATH_MAX], to[PATH_MAX];
     int code = 0;
     for (size_t i = 0; code == 0 && i < count; i++) {
-        if (rename(join(from, directory, names[i]), join(to, order, names[i])) != 0)
-            code = errno == ENOENT ? 0 : errno;
-        else
-            code = disk_sync_directory(directory);
+        if (rename(join(from, directory, names[i]), join(to, order, names[i])) != 0 && errno != ENOENT)
+            return errno;
+        code = wire_flush_directory(order); /* a process that died may have moved the file */
     }
-    return code != 0 ? code : disk_sync_directory(order);
+    return code;
 }
 
 /* Renames the order to the first free number in the folder. */
@@ -64,10 +63,13 @@ static int file_away(const char *order, const char *folder, char target[PATH_MAX
     unsigned number = 0;
     if (mkdir(folder, FOLDER_MODE) != 0 && errno != EEXIST)
         return errno;
+    int code = wire_flush_path(folder);
+    if (code != 0)
+        return code;
     do
         snprintf(name, sizeof name, "%u", ++number);
     while (access(join(target, folder, name), F_OK) == 0);
-    return rename(order, target) != 0 ? errno : disk_sync_directory(folder);
+    return rename(order, target) != 0 ? errno : wire_flush_directory(folder);
 }
 
 static int finish(const char *directory, const char *order_name, const char *folder_name,
@@ -85,7 +87,7 @@ static int finish(const char *directory, const char *order_name, const char *fol
         return code;
     wire_warn("the old %s set aside in '%s'",
               keeps_log ? "state of this replica is" : "log and state of this replica are", target);
-    return disk_sync_directory(directory);
+    return 0;
 }
 
 int retired_finish(const char *directory)

@@ -24,6 +24,7 @@
 #include "actors/storage/retired.h"
 #include "actors/storage/store_private.h"
 #include "smr/memory/memory_log.h"
+#include "wire/cli/flush.h"
 #include "wire/log/message.h"
 #include "wire/cli/say.h"
 
@@ -78,26 +79,11 @@ static enum wire_error refuse_code(struct opening *self, int code, const char *d
 
 /* --- the directory ---------------------------------------------------------------------------- */
 
-/* A new name is durable only when the directory that holds it is. */
-static int sync_parent(const char *path)
-{
-    char *parent = strdup(path);
-    if (parent == NULL)
-        return ENOMEM;
-    char *slash = strrchr(parent, '/');
-    const char *name = slash == NULL ? "." : slash == parent ? "/" : parent;
-    if (slash != NULL && slash != parent)
-        *slash = '\0';
-    int code = disk_sync_directory(name);
-    free(parent);
-    return code;
-}
-
 /* Makes path and whatever above it is missing; 0 or an errno. */
 static int make_directories(char *path)
 {
     if (mkdir(path, DIRECTORY_MODE) == 0)
-        return sync_parent(path);
+        return 0;
     if (errno != ENOENT)
         return errno == EEXIST ? 0 : errno;
     char *slash = strrchr(path, '/');
@@ -108,9 +94,7 @@ static int make_directories(char *path)
     *slash = '/';
     if (code != 0)
         return code;
-    if (mkdir(path, DIRECTORY_MODE) != 0 && errno != EEXIST)
-        return errno;
-    return sync_parent(path);
+    return mkdir(path, DIRECTORY_MODE) != 0 && errno != EEXIST ? errno : 0;
 }
 
 static char *copy_path(const char *path)
@@ -139,7 +123,8 @@ static enum wire_error open_directory(struct opening *self)
         return refuse_code(self, errno, "cannot open the directory");
     if (faccessat(store->directory, ".", W_OK | X_OK, AT_EACCESS) != 0)
         return refuse_code(self, errno, "cannot write into the directory");
-    return WIRE_OK;
+    code = database_is_there(store->path) ? 0 : wire_flush_path(store->path);
+    return code == 0 ? WIRE_OK : refuse_code(self, code, "cannot flush the directory's name");
 }
 
 /* A lock of its own file: LMDB's own locks are fcntl locks, which any close() of the file drops. */

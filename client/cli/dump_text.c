@@ -10,6 +10,7 @@
 #include "client/net/clock.h"
 #include "client/cli/line.h"
 #include "wire/base/error.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 #include "wire/cli/text.h"
 
@@ -67,7 +68,7 @@ bool dump_text_add(struct dump_text *self, struct span key, struct span value, u
     return self->out.size < OUTPUT_BYTES || flush(self);
 }
 
-/* A file is on the disk before it counts as complete. */
+/* A file and its name are on the disk before it counts as complete. */
 static void finish(struct dump_text *self)
 {
     char last[sizeof DUMP_PARTIAL + 12] = "STOP\n";
@@ -76,6 +77,8 @@ static void finish(struct dump_text *self)
     wire_write_raw(&self->out, span_text(last));
     if (flush(self) && self->file >= 0 && fsync(self->file) != 0 && errno != EINVAL)
         self->error = errno;
+    if (self->error == 0 && self->path != NULL)
+        self->error = wire_flush_path(self->path);
 }
 
 int dump_text_close(struct dump_text *self, const char *problem)

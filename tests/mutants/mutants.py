@@ -771,7 +771,7 @@ MUTANTS = [
     ("store: a file of which a flush failed is used on", "actors/storage/store_open.c",
      ".is_due = store->past.log_failed", ".is_due = false", "store-lives"),
     ("new log's name not durable", "actors/storage/database.c",
-     "        code = disk_sync_directory(directory);\n    if (code == 0)\n        return database_reopen(",
+     "        code = wire_flush_directory(directory);\n    if (code == 0)\n        return database_reopen(",
      "        ;\n    if (code == 0)\n        return database_reopen(", "store-lives"),
     ("new log named before it is durable", "actors/storage/database.c",
      "file < 0 || fsync(file) != 0 ? errno : 0", "file < 0 ? errno : 0", "store-lives"),

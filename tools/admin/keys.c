@@ -16,6 +16,7 @@
 #include "wire/cli/json.h"
 #include "wire/auth/key_files.h"
 #include "wire/auth/prefix.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
 
@@ -303,7 +304,8 @@ static int run_remove(struct ring *self, char **arguments)
     if (listed == NULL && !was_logged(self, name))
         wire_flags_fail(self->admin->program, NULL, name, "a name in '%s/clients'",
                         self->directory);
-    if (unlink(ring_path(self, name, ".key", path)) != 0 && errno != ENOENT)
+    if ((unlink(ring_path(self, name, ".key", path)) != 0 && errno != ENOENT) ||
+        (errno = wire_flush_directory(self->directory)) != 0)
         wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be removed: %s", path, strerror(errno));
     if (listed != NULL)
         remove_client(&self->list, listed);

@@ -6,6 +6,7 @@ server whose --backer_path is that node's directory. It never removes a node's d
 """
 
 import contextlib
+import errno
 import fcntl
 import filecmp
 import glob
@@ -63,9 +64,23 @@ def replace(path: str, text: str, mode: int = 0o644) -> None:
         os.fchmod(file.fileno(), mode)
         os.fsync(file.fileno())
     os.rename(draft, path)
-    directory = os.open(os.path.dirname(path), os.O_RDONLY)
-    os.fsync(directory)
-    os.close(directory)
+    flush_path(path)
+
+
+def flush_path(path: str) -> None:
+    """Makes the name of a file durable, and those of the directories above it, as wire/cli/flush.h does."""
+    path = os.path.realpath(path)
+    while not os.path.ismount(path):
+        path = os.path.dirname(path)
+        try:
+            directory = os.open(path, os.O_RDONLY)
+            try:
+                os.fsync(directory)
+            finally:
+                os.close(directory)
+        except OSError as error:
+            if error.errno not in (errno.EACCES, errno.EINVAL):
+                raise
 
 
 def digest(path: str) -> str:

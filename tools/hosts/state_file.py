@@ -11,6 +11,7 @@ import json
 import os
 from typing import Any
 
+from agent import flush_path
 from facts import Failure
 from layout import Founding, Place, Places
 
@@ -68,6 +69,7 @@ def save(hosts_path: str, state: State) -> None:
             file.flush()
             os.fsync(file.fileno())
         os.replace(path + ".new", path)
+        flush_path(path)
     except OSError as error:
         raise Failure(f"{path} cannot be written ({error.strerror}); keep the file of hosts in a directory that you "
                       "may write to") from error

@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 enum { LIST_BYTES_MAX = 1024 * 1024 }; /* some ten thousand clients */
@@ -155,18 +156,6 @@ bool key_files_parse_list(const char *path, struct span text, struct wire_list *
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static bool sync_directory_of(const char *path)
-{
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    int directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0)
-        return false;
-    bool is_synced = fsync(directory) == 0;
-    close(directory);
-    return is_synced;
-}
-
 /* mkostemp makes the file with mode 0600, whatever the umask is. */
 static bool replace(const char *path, struct span text, mode_t mode, char *problem)
 {
@@ -176,7 +165,7 @@ static bool replace(const char *path, struct span text, mode_t mode, char *probl
     if (file < 0)
         return fail(problem, path, "cannot be written: ", strerror(errno));
     bool is_done = wire_write_all(file, text) && fchmod(file, mode) == 0 && fsync(file) == 0 &&
-                   rename(draft, path) == 0 && sync_directory_of(path);
+                   rename(draft, path) == 0 && (errno = wire_flush_path(path)) == 0;
     if (!is_done) {
         fail(problem, path, "cannot be written: ", strerror(errno));
         unlink(draft);

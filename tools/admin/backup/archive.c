@@ -15,6 +15,7 @@
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
 #include "wire/base/hash.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 static const char MANIFEST[] = "manifest", UNFINISHED[] = "manifest.new",
@@ -99,18 +100,20 @@ static bool find_other(const struct archive_place *place, const char *beside,
     return entry != NULL || error != 0;
 }
 
-/* Removes the manifest first and the mark last, so that a kill in between leaves a directory that
- * archive_is_leftover recognises. */
+/* Removes the manifest first and the mark last, so that a kill or a power cut in between leaves a
+ * directory that archive_is_leftover recognises. A failed flush must not keep the space taken. */
 static void remove_files(const struct archive_place *place)
 {
     DIR *directory = opendir(place->path);
     const struct dirent *entry;
-    unlinkat(place->directory, MANIFEST, 0);
+    if (unlinkat(place->directory, MANIFEST, 0) == 0)
+        (void)fsync(place->directory);
     while (directory != NULL && (entry = readdir(directory)) != NULL)
         if (entry->d_name[0] != '.' && strcmp(entry->d_name, MARK) != 0)
             unlinkat(place->directory, entry->d_name, 0);
     if (directory != NULL)
         closedir(directory);
+    (void)fsync(place->directory);
     unlinkat(place->directory, MARK, 0);
 }
 
@@ -139,9 +142,12 @@ static int put_mark(const struct archive_place *place)
     char text[MARK_BYTES];
     mark_text(place->is_made, text);
     int file = openat(place->directory, MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool written = file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text);
+    bool written = file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text) &&
+                   fsync(file) == 0;
     if (file >= 0)
         written = close(file) == 0 && written;
+    if (written)
+        (void)fsync(place->directory); /* some network file systems refuse that */
     return written ? WIRE_EXIT_OK : fail(place->path, "cannot be written");
 }
 
@@ -178,6 +184,8 @@ int archive_create(const char *path, struct archive_place *place)
     place->is_written = status == WIRE_EXIT_OK;
     if (status == WIRE_EXIT_OK)
         status = put_mark(place);
+    if (status == WIRE_EXIT_OK && (errno = wire_flush_path(path)) != 0)
+        status = fail(path, "cannot be flushed");
     if (status != WIRE_EXIT_OK)
         archive_close(place);
     return status;
@@ -282,8 +290,9 @@ int archive_complete(struct archive_place *place, const struct archive *archive)
         fsync(place->directory) != 0)
         return fail(place->path, "the manifest cannot be written");
     place->is_written = false;
+    /* A follower's directory takes a backup with the mark for unfinished. */
     unlinkat(place->directory, MARK, 0);
-    return WIRE_EXIT_OK;
+    return fsync(place->directory) == 0 ? WIRE_EXIT_OK : fail(place->path, "cannot be flushed");
 }
 
 /* --- the file of a partition ------------------------------------------------------------------ */

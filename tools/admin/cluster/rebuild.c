@@ -16,6 +16,7 @@
 #include "tools/admin/cluster/reshape.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 enum { LOOK_AGAIN_MS = 500, ROUNDS = 2 };
@@ -146,7 +147,9 @@ static int write_directory(const char *directory, const struct stored *stored,
 {
     const struct wire_topology topology = {(uint8_t)managers->count, *managers, out->shape};
     struct wire_writer access = {0};
-    int code = mkdir(directory, S_IRWXU) == 0 ? topology_file_write(directory, &topology) : errno;
+    int code = mkdir(directory, S_IRWXU) == 0 ? wire_flush_path(directory) : errno;
+    if (code == 0)
+        code = topology_file_write(directory, &topology);
     wire_access_encode(&stored->access, &access);
     if (code == 0 && stored->access.version != 0)
         code = small_file_write(directory, KEY_LIST_FILE, wire_writer_span(&access));

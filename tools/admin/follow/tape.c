@@ -10,6 +10,7 @@
 
 #include "tools/admin/backup/archive.h"
 #include "tools/admin/follow/when.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
@@ -53,6 +54,11 @@ static int found_directory(struct tape *self, uint64_t cluster)
     }
     if (directory != NULL)
         closedir(directory);
+    const int error = is_empty ? wire_flush_path(self->path) : 0;
+    if (error != 0) {
+        wire_say("'%s' cannot be flushed: %s", self->path, strerror(error));
+        return WIRE_EXIT_STORAGE;
+    }
     if (is_empty)
         return moments_write_head(self->path,
                                   &(struct moments_head){cluster, when_now_ms(), 0, {0}});
@@ -228,7 +234,9 @@ static bool remove_full(const struct tape *self, uint64_t number)
 static bool remove_piece(const struct tape *self, uint64_t number, const char *kind)
 {
     char name[MOMENTS_NAME_BYTES];
-    if (unlinkat(self->lock, moments_name(number, kind, name), 0) == 0 || errno == ENOENT)
+    /* The flush keeps the order of the removals in a power cut. */
+    if (unlinkat(self->lock, moments_name(number, kind, name), 0) == 0 ? fsync(self->lock) == 0
+                                                                       : errno == ENOENT)
         return true;
     wire_warn("'%s/%s' cannot be removed: %s", self->path, name, strerror(errno));
     return false;

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "actors/os/disk.h"
 #include "wire/base/hash.h"
 #include "wire/base/limits.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 enum { HEAD_BYTES = 12 };
@@ -59,7 +59,7 @@ int piece_create(struct piece *self, const char *directory, const char *name, ui
     name_file(self, directory, name, owner);
     if (!open_file(self, O_WRONLY | O_CREAT | O_TRUNC, "wb"))
         return status_of(self, false);
-    errno = disk_sync_directory(directory);
+    errno = wire_flush_directory(directory);
     return status_of(self, errno == 0);
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "client/redis/engine/child/folder.h"
+#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 
 enum { TRIES_MAX = 5 };
@@ -140,7 +141,8 @@ static bool write_folder(struct exporter *self, int parent)
     self->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool is_written = self->folder >= 0 && write_moment(self) && fsync(self->folder) == 0 &&
                             renameat(AT_FDCWD, path, parent, TRANSFER_FILES) == 0 &&
-                            fsync(parent) == 0;
+                            fsync(parent) == 0 &&
+                            (errno = wire_flush_path(self->transfer->settings->export_path)) == 0;
     if (!is_written) {
         fail_to_write(self->transfer, WIRE_EXIT_STORAGE);
         folder_remove(path);
