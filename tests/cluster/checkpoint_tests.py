@@ -31,6 +31,7 @@ PACED = ("--rate", "20000")  # writes a second at most, so that looking at STATU
 STEADY = ("--rate", "1000")  # likewise, so that whoever dies and comes back meanwhile has a core
 SMALL_MB = 4              # checkpoints and tail, so that little must be written
 SMALL = ["--checkpoint_mb", str(SMALL_MB), "--log_tail_mb", str(SMALL_MB)]
+TINY = ["--checkpoint_mb", "1", "--log_tail_mb", "1"]
 TAIL_MB = 128             # for a replica that catches up by it
 
 

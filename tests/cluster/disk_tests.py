@@ -5,15 +5,16 @@ was not synced is taken back before the node is started again.
 """
 
 import contextlib
+import itertools
 import os
 import random
 import shutil
 import subprocess
 import time
 
-from checkpoint_tests import SMALL, require_same_state, volume
+from checkpoint_tests import SMALL, TINY, require_same_state, volume
 from harness import EXIT_STORAGE, Skip, say
-from nodes import SERVERS, come_back, wait_end
+from nodes import SERVERS, come_back, sorted_files, wait_end
 from refusal_tests import mounted
 from madkv_redis.resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
@@ -153,11 +154,27 @@ def test_power_loss_of_one_replica_loses_no_answered_write(place):
         say(f"{lost} bytes were lost")
 
 
+def write_until_logs_are_cut(cluster):
+    """Until each server has cut all slots from its log that it has now."""
+    before = {name: figure(cluster, name, "acceptor.chosen_slot") for name in cluster.servers}
+    numbers = itertools.count()
+    with cluster.client() as client:
+        def are_cut():
+            for _ in range(4):
+                client.call(f"PUT a-large-{next(numbers) % 16} " + "x" * 600_000)
+            return all(figure(cluster, name, "acceptor.cut_slot") > slot for name, slot in before.items())
+        wait_until("cut", are_cut)
+    require(all(sorted_files(cluster, name) for name in cluster.servers), "a checkpoint has written no sorted file")
+
+
 def test_power_loss_of_everything_loses_no_answered_write(place):
-    """What one machine room knows. Managers and servers at once, at any moment of their commits."""
-    with on_bad_disks(place, partitions=2) as (cluster, disks, load):
+    """What one machine room knows. Managers and servers at once, at any moment of their commits. Twice they have just
+    cut their logs behind a checkpoint, so that only the sorted files hold the earlier writes."""
+    with on_bad_disks(place, partitions=2, server_args=TINY) as (cluster, disks, load):
         torn, lost, replayed = random.Random(2), 0, 0
         for turn in range(6):
+            if turn in (2, 3):
+                write_until_logs_are_cut(cluster)
             cluster.kill_all()
             for name in cluster.names:
                 lost += disks.lose_power(name, torn if turn % 2 else None)[0]

@@ -1,10 +1,10 @@
 /* Rules: which calls are late, and which fail.
  *
- *     OPERATION [delay=MS] [fail=EIO|ENOSPC|EDQUOT|EROFS] [kill] [skip=N] [count=N] [file=TEXT]
+ *     OPERATION [delay=MS] [fail=EIO|ENOSPC|EDQUOT|EROFS] [kill] [stop] [skip=N] [count=N] [file=TEXT]
  *
  * OPERATION is write, dsync, fdatasync, fsync, msync (shim.h), or sync for the last four. A rule
  * takes the calls whose path ends in TEXT; it lets the first `skip` of them pass and strikes the
- * next `count` (all, if not given): waits, then kills the process or fails. All rules that strike a
+ * next `count` (all, if not given): waits, then kills or stops the process, or fails. All rules that strike a
  * call add up; of several that fail it the first one counts. `#` begins a comment.
  *
  *     fdatasync delay=200                   # a slow disk
@@ -12,6 +12,7 @@
  *     fdatasync fail=EIO skip=10 count=1    # the eleventh fails
  *     write fail=ENOSPC                     # a full one, but for an LMDB file's first pages
  *     dsync kill skip=3                     # dies between data and the fourth meta page
+ *     sync stop                             # SIGSTOP before each flush
  *
  * A rule that cannot be read ends the process with a line on stderr. */
 #include "tests/shim/shim.h"
@@ -40,6 +41,7 @@ struct rule {
     long delay_ms;       /* to wait; 0: not at all */
     int fault;           /* errno to fail with; 0: none */
     bool kill;           /* the process dies */
+    bool stop;           /* the process stops */
     long skip;           /* calls still to let pass */
     long count;          /* calls still to strike; -1: all */
     char file[64];       /* the end of the path; "": any */
@@ -66,6 +68,7 @@ struct verdict {
     long delay_ms; /* to wait first */
     int fault;     /* errno; 0: none */
     bool kill;     /* die */
+    bool stop;     /* wait for SIGCONT */
 };
 
 void shim_die(const char *what, const char *detail)
@@ -116,6 +119,8 @@ static void take_option(struct rule *rule, char *word)
         *value++ = '\0';
     if (value == NULL && strcmp(word, "kill") == 0)
         rule->kill = true;
+    else if (value == NULL && strcmp(word, "stop") == 0)
+        rule->stop = true;
     else if (value != NULL && strcmp(word, "delay") == 0)
         rule->delay_ms = number_of(value, rule->text);
     else if (value != NULL && strcmp(word, "fail") == 0)
@@ -243,6 +248,7 @@ static struct verdict judge(enum shim_operation operation, const char *path)
         note_strike(rule, operation, path);
         verdict.delay_ms += rule->delay_ms;
         verdict.kill = verdict.kill || rule->kill;
+        verdict.stop = verdict.stop || rule->stop;
         if (verdict.fault == 0)
             verdict.fault = rule->fault;
     }
@@ -274,5 +280,7 @@ int shim_rules_apply(enum shim_operation operation, const char *path)
     wait_out(verdict.delay_ms, generation);
     if (verdict.kill)
         kill(getpid(), SIGKILL);
+    if (verdict.stop)
+        shim_entries_stop();
     return verdict.fault;
 }

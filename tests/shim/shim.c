@@ -39,7 +39,7 @@ static void find_root(void)
 
 /* Writes to sockets and event descriptors come here too, by the thousand: fstat tells them apart.
  */
-static bool is_watched(int fd, struct shim_file *file)
+bool shim_is_watched(int fd, struct shim_file *file)
 {
     struct stat status;
     char link[64];
@@ -53,12 +53,23 @@ static bool is_watched(int fd, struct shim_file *file)
         ((size_t)size > root.size && file->path[root.size] != '/'))
         return false;
     file->path[size] = '\0';
+    file->fd = fd;
     file->device = status.st_dev;
     file->inode = status.st_ino;
     file->directory = S_ISDIR(status.st_mode);
     file->size = status.st_size;
     file->flags = fcntl(fd, F_GETFL);
     return true;
+}
+
+void shim_identify(int fd, const char *name, char id[SHIM_ID_BYTES])
+{
+    struct statx found = {0};
+    id[0] = '\0';
+    if (statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_INO | STATX_BTIME, &found) == 0)
+        snprintf(id, SHIM_ID_BYTES, "%c%u.%u-%llu-%lld.%u", S_ISDIR(found.stx_mode) ? SHIM_ID_DIRECTORY : SHIM_ID_FILE,
+                 found.stx_dev_major, found.stx_dev_minor, (unsigned long long)found.stx_ino,
+                 (long long)found.stx_btime.tv_sec, found.stx_btime.tv_nsec);
 }
 
 /* --- writes ----------------------------------------------------------------------------------- */
@@ -115,7 +126,7 @@ static bool has_its_place(const struct shim_write *write, const struct shim_file
 static ssize_t shim_write(const struct shim_write *write)
 {
     struct shim_file file;
-    if (!is_watched(write->fd, &file))
+    if (!shim_is_watched(write->fd, &file))
         return real_write(write);
     bool dsync = (file.flags & O_DSYNC) != 0; /* O_SYNC includes its bit */
     int fault = shim_rules_apply(dsync ? SHIM_DSYNC : SHIM_WRITE, file.path);
@@ -155,23 +166,42 @@ ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset)
     return write_at(fd, parts, count, offset);
 }
 
+static int truncate_noted(const struct shim_file *file, off_t size)
+{
+    struct shim_undo *undo = shim_undo_lock(file);
+    shim_undo_note_truncate(undo, size, file->size);
+    int done = (int)syscall(SYS_ftruncate, file->fd, size);
+    int code = errno;
+    shim_undo_unlock(undo);
+    errno = code;
+    return done;
+}
+
+void shim_empty(int fd, bool is_new)
+{
+    struct shim_file file;
+    if (!shim_is_watched(fd, &file))
+        return;
+    if (!is_new) {
+        truncate_noted(&file, 0);
+        return;
+    }
+    struct shim_undo *undo = shim_undo_lock(&file);
+    shim_undo_note_sync(undo, true);
+    shim_undo_unlock(undo);
+}
+
 int ftruncate(int fd, off_t size)
 {
     struct shim_file file;
-    if (!is_watched(fd, &file))
+    if (!shim_is_watched(fd, &file))
         return (int)syscall(SYS_ftruncate, fd, size);
     int fault = shim_rules_apply(SHIM_WRITE, file.path);
     if (fault != 0) {
         errno = fault;
         return -1;
     }
-    struct shim_undo *undo = shim_undo_lock(&file);
-    shim_undo_note_truncate(undo, size, file.size);
-    int done = (int)syscall(SYS_ftruncate, fd, size);
-    int code = errno;
-    shim_undo_unlock(undo);
-    errno = code;
-    return done;
+    return truncate_noted(&file, size);
 }
 
 /* The names of programs that were built with _FILE_OFFSET_BITS=64; off_t has 64 bits anyway. */
@@ -197,9 +227,13 @@ int ftruncate64(int fd, off64_t size)
 static int shim_sync(int fd, long call, enum shim_operation operation)
 {
     struct shim_file file;
-    if (!is_watched(fd, &file))
+    if (!shim_is_watched(fd, &file))
         return (int)syscall(call, fd);
     int fault = shim_rules_apply(operation, file.path);
+    if (file.directory) {
+        errno = fault;
+        return fault != 0 ? -1 : shim_entries_flush(fd, call);
+    }
     struct shim_undo *undo = shim_undo_lock(&file);
     int done = fault != 0 ? -1 : (int)syscall(call, fd);
     int code = fault != 0 ? fault : errno;

@@ -7,15 +7,16 @@
  *     MADKV_SHIM_CONTROL  a file of rules, one a line; whenever it is replaced, its rules replace
  *                         all others at once, also for a call that is being delayed. What a rule
  *                         did is written to the same name with ".log" behind it
- *     MADKV_SHIM_UNDO     a directory for undo logs (undo.c); unset: the power never goes
+ *     MADKV_SHIM_UNDO     a directory for undo logs (undo.c, entries.c); unset: the power never goes
  *
  * What is faithful to LMDB 0.9.24, as strace shows it: data pages go out by pwrite, or by lseek and
  * writev, then one fdatasync; the meta page by one pwrite through a second descriptor, opened with
  * O_DSYNC, which makes those bytes durable and no others. Descriptors are looked at when they are
- * used (fstat, /proc/self/fd), so opening and closing needs no hook.
+ * used (fstat, /proc/self/fd), so closing needs no hook.
  *
  * What it does not do: writes through a shared mapping are not seen (LMDB has none without
- * MDB_WRITEMAP, which MadKV never uses), and a directory entry is taken as durable once it is made.
+ * MDB_WRITEMAP, which MadKV never uses). Nor are those of stdio: no rule strikes them, and a power
+ * loss takes them back only where they made the file longer. The watched directory itself stays.
  *
  * Threads: any. Calls on one file are taken one after the other while an undo log is kept. */
 #ifndef MADKV_TESTS_SHIM_SHIM_H
@@ -35,8 +36,11 @@ enum shim_operation {
     SHIM_MSYNC,     /* msync; its file is not known */
 };
 
+enum { SHIM_ID_BYTES = 64, SHIM_ID_FILE = 'f', SHIM_ID_DIRECTORY = 'd' };
+
 /* A file or directory that is watched. */
 struct shim_file {
+    int fd;              /* the program's descriptor */
     char path[PATH_MAX]; /* as the kernel names it */
     dev_t device;        /* with inode: which file, whatever it is called */
     ino_t inode;         /* likewise */
@@ -45,10 +49,27 @@ struct shim_file {
     int flags;           /* of the descriptor: O_DSYNC, O_APPEND, ... */
 };
 
+/* --- shim.c ----------------------------------------------------------------------------------- */
+
+/* Returns true, and describes the file, if it is in MADKV_SHIM_DIR or is that directory. */
+bool shim_is_watched(int fd, struct shim_file *file);
+/* Writes the id of `name` in the directory `fd`, or of `fd` itself if the name is empty: its kind,
+ * device, inode and time of birth, since a later file may get the same inode. Empty: there is none. */
+void shim_identify(int fd, const char *name, char id[SHIM_ID_BYTES]);
+/* Notes that the file is new, or truncates it as O_TRUNC does. */
+void shim_empty(int fd, bool is_new);
+
+/* --- entries.c -------------------------------------------------------------------------------- */
+
+/* Flushes a directory by that system call, and notes it. */
+int shim_entries_flush(int directory, long call);
+/* Stops the process by SIGSTOP, while no thread is between a change and its record. */
+void shim_entries_stop(void);
+
 /* --- rules.c ---------------------------------------------------------------------------------- */
 
-/* Waits as long as the rules say and returns 0, or the errno to fail with; or ends the process with
- * SIGKILL, if a rule says so. */
+/* Waits as long as the rules say and returns 0, or the errno to fail with; or stops the process, or
+ * ends it with SIGKILL, if a rule says so. */
 int shim_rules_apply(enum shim_operation operation, const char *path);
 
 /* A line on stderr, and the end of the process: the test is wrong. */
@@ -58,7 +79,7 @@ void shim_die(const char *what, const char *detail) __attribute__((noreturn));
 
 struct shim_undo;
 
-/* The undo log of a file, locked; NULL if none is kept, as of directories. */
+/* The undo log of a file, locked; NULL if none is kept. */
 struct shim_undo *shim_undo_lock(const struct shim_file *file);
 void shim_undo_unlock(struct shim_undo *self);
 
@@ -69,7 +90,8 @@ void shim_undo_note_truncate(struct shim_undo *self, off_t size, off_t file_size
 /* After a write that was durable when it returned. */
 void shim_undo_note_durable(struct shim_undo *self, off_t offset, size_t size);
 /* After a sync; `well`: it succeeded. After one that did not, what was written before stays lost
- * for ever, whatever later syncs say: Linux takes the pages for clean. */
+ * for ever, whatever later syncs say: Linux takes the pages for clean. A new file counts as
+ * synced. */
 void shim_undo_note_sync(struct shim_undo *self, bool well);
 
 #endif

@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
-"""Tests of the shim: random lives of a file against a naive account of what is on the disk, and the
-rules. Each life runs in a process of its own, with the shim before it.
+"""Tests of the shim: random lives of a file against a naive account of what is on the disk, the names
+that a power loss leaves, and the rules. Each life runs in a process of its own, with the shim before it.
 
-    tests/shim/shim_test.py LIBRARY
+    tests/shim/shim_test.py LIBRARY PROGRAM...
 """
 
 import errno
 import os
+import pathlib
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -19,7 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from lab import disks  # pylint: disable=wrong-import-position
 
 FILE_BYTES_MAX = 6000
-LIBRARY = None
+LIBRARY, PROGRAMS = None, []
 
 # What a life does, in the process with the shim: steps are read from the command line.
 LIFE = """
@@ -52,6 +54,19 @@ for step in sys.argv[2:]:
     except OSError as error:
         print(error.errno)
 """
+
+NAMES = """
+import ctypes, os
+libc = ctypes.CDLL(None)
+libc.fopen.restype = ctypes.c_void_p
+def flush(path):
+    os.fsync(os.open(path, os.O_RDONLY))
+def put(path, text):
+    with open(path, "w") as file:
+        file.write(text)
+    flush(path)
+"""
+CHANGES_NAMES = re.compile(r"(creat|f(re)?open|open|mk(dir|nod|fifo|dtemp|o?stemps?)|(sym|un)?link|rename|rmdir|remove)(at2?)?(64)?")
 
 
 class Account:
@@ -89,6 +104,8 @@ class ShimTest(unittest.TestCase):
         os.mkdir(self.data)
         self.disks = disks.Disks(os.path.join(self.place.name, "disks"))
         self.disks.shim = LIBRARY
+        with open(self.file, "wb"):   # without the shim, so its name lasts
+            pass
 
     def tearDown(self):
         self.place.cleanup()
@@ -133,6 +150,8 @@ class UndoTest(ShimTest):
             self.disks.lose_power("n")
             self.assertEqual(self.content(), bytes(account.disk), f"seed {seed}, after")
             os.remove(self.file)
+            with open(self.file, "wb"):
+                pass
 
     def test_torn_write_leaves_whole_sectors_of_either(self):
         self.live("plain,0,8192,2", "fdatasync", "plain,0,8192,4", "plain,8192,4096,4")
@@ -174,6 +193,69 @@ class UndoTest(ShimTest):
         self.live("plain,100,100,4")
         self.disks.lose_power("n")
         self.assertEqual(self.content(), b"")
+
+
+class NameTest(ShimTest):
+    """Which names a power loss leaves."""
+
+    def run_lines(self, *lines):
+        """Runs Python in the watched directory. `put` makes a file and flushes its bytes; `flush` takes any path."""
+        subprocess.run([sys.executable, "-c", NAMES + "\n".join(lines)], cwd=self.data, check=True,
+                       env={**os.environ, **self.disks.env("n", self.data)})
+
+    def tree(self):
+        """The text of each file but the first, and None for each directory."""
+        paths = [path for path in pathlib.Path(self.data).rglob("*") if str(path) != self.file]
+        return {str(path.relative_to(self.data)): None if path.is_dir() else path.read_text() for path in paths}
+
+    def left_by(self, *lines):
+        """What a power loss leaves of those lines."""
+        self.run_lines(*lines)
+        self.disks.lose_power("n")
+        return self.tree()
+
+    def test_creation_lasts_once_its_own_directory_was_flushed(self):
+        self.assertEqual(self.left_by("put('a', 'x')"), {})
+        self.assertEqual(self.left_by("os.mkdir('d')", "put('d/a', 'x')", "flush('d')"), {})
+        self.assertEqual(self.left_by("os.mkdir('d')", "put('d/a', 'x')", "flush('.')", "put('b', 'y')"), {"d": None})
+        self.assertEqual(self.left_by("put('d/a', 'x')", "flush('d')"), {"d": None, "d/a": "x"})
+
+    def test_removed_and_replaced_files_come_back(self):
+        before = self.left_by("os.mkdir('d')", "put('d/a', 'x')", "put('b', 'y')", "flush('d')", "flush('.')")
+        self.assertEqual(self.left_by("os.remove('d/a')", "os.rmdir('d')", "os.mkdir('d')", "put('d/c', 'z')", "flush('d')",
+                                      "put('new', 'z')", "os.rename('new', 'b')"), before)
+        self.assertEqual(self.left_by("os.rename('d/a', 'b')", "flush('d')"), before)
+        self.assertEqual(self.left_by("os.rename('d/a', 'b')", "flush('.')"), {"d": None, "b": "x"})
+
+    def test_renamed_file_loses_the_bytes_that_were_not_flushed(self):
+        self.assertEqual(self.left_by("with open('new', 'w') as file: file.write('x')", "os.rename('new', 'a')", "flush('.')"),
+                         {"a": ""})
+
+    def test_failed_flush_keeps_no_name(self):
+        self.disks.tell("n", "fsync fail=EIO skip=1")
+        self.assertEqual(self.left_by("put('a', 'x')", "try: flush('.')", "except OSError: pass"), {})
+
+    def test_appends_of_stdio_last_up_to_their_flush(self):
+        self.assertEqual(self.left_by("file = ctypes.c_void_p(libc.fopen(b'a', b'w'))", "libc.fputs(b'x', file)",
+                                      "libc.fflush(file)", "flush('a')", "flush('.')", "libc.fputs(b'y', file)",
+                                      "libc.fclose(file)"), {"a": "x"})
+
+    def test_torn_power_loss_keeps_any_changes_but_no_half_of_a_rename(self):
+        outcomes = set()
+        for seed in range(30):
+            self.left_by("for name in os.listdir(): os.remove(name)", "put('a', 'x')", "flush('.')")
+            self.run_lines("os.rename('a', 'b')", "put('c', 'y')")
+            self.disks.lose_power("n", random.Random(seed))
+            outcomes.add("".join(sorted(self.tree())))
+        self.assertEqual(outcomes, {"a", "b", "ac", "bc"})
+
+    def test_each_function_by_which_a_program_changes_names_has_a_hook(self):
+        def symbols(path, kind):
+            said = subprocess.run(["nm", "-Dj", kind, path], stdout=subprocess.PIPE, text=True, check=True).stdout
+            return {name.partition("@")[0] for name in said.split()}
+        used = {name for path in PROGRAMS for name in symbols(path, "--undefined-only") if CHANGES_NAMES.fullmatch(name)}
+        self.assertIn("rename", used)
+        self.assertEqual(used - symbols(LIBRARY, "--defined-only"), set())
 
 
 class RuleTest(ShimTest):
@@ -220,5 +302,5 @@ class RuleTest(ShimTest):
 
 
 if __name__ == "__main__":
-    LIBRARY = os.path.abspath(sys.argv.pop(1))
-    unittest.main()
+    LIBRARY, *PROGRAMS = map(os.path.abspath, sys.argv[1:])
+    unittest.main(argv=sys.argv[:1])

@@ -1,19 +1,19 @@
 /* Undo logs: what a power loss takes away. One file per watched file, in MADKV_SHIM_UNDO, named by
- * device and inode; it outlives the process, as the page cache does, and the next one goes on with
+ * its id; it outlives the process, as the page cache does, and the next one goes on with
  * it. tools/lab/disks.py plays it back, once the process is dead.
  *
- *     text, one line:   the path of the file, as it was when the log began
- *     then records:     kind, offset, length, file size, size (u64 each), then `size` bytes
+ *     records:   kind, offset, length, file size, size (u64 each), then `size` bytes
  *
  *     WRITE     before `length` bytes were written at `offset`: what was there, `size` bytes (fewer
  *               if the file ended), and how large the file was. A truncation is one of length 0
+ *     SIZE      the file has `file size` bytes on the disk; stdio and fallocate add others unseen
  *     DURABLE   what is at `offset` now, `length` bytes, is on the disk
  *     SYNCED    all that was written since the last LOST is on the disk
  *     LOST      all that was written so far and is not on the disk never will be, but for what is
  *               written again
  *
  * A record is complete before what it speaks of is done, so one that was cut short speaks of
- * nothing. A sync that succeeds empties the log, unless something in it is lost for good. */
+ * nothing. A sync that succeeds leaves only a SIZE, unless something in it is lost for good. */
 #include "tests/shim/shim.h"
 
 #include <errno.h>
@@ -28,13 +28,14 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { FILES_MAX = 64, HEAD_MAX = PATH_MAX + 2 };
+enum { FILES_MAX = 256 };
 
 enum kind {
     KIND_WRITE = 1,
     KIND_DURABLE = 2,
     KIND_SYNCED = 3,
     KIND_LOST = 4,
+    KIND_SIZE = 5,
 };
 
 struct record {
@@ -52,7 +53,6 @@ struct shim_undo {
     ino_t inode;           /* likewise */
     int file;              /* a descriptor of its own on it, for reading */
     int log;               /* the undo log */
-    off_t head;            /* bytes of its first line */
     bool lost;             /* it holds a LOST */
 };
 
@@ -64,21 +64,12 @@ static struct {
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
-/* A log of an inode that has become another file since, or a new one, is begun anew. */
-static bool is_of(struct shim_undo *self, const char *head)
-{
-    char found[HEAD_MAX];
-    size_t size = strlen(head);
-    ssize_t got = pread(self->log, found, sizeof found, 0);
-    return got >= (ssize_t)size && memcmp(found, head, size) == 0;
-}
-
 /* What an earlier process left in it. */
 static bool has_lost(struct shim_undo *self)
 {
     struct record record;
     bool lost = false;
-    for (off_t at = self->head; pread(self->log, &record, sizeof record, at) == sizeof record;
+    for (off_t at = 0; pread(self->log, &record, sizeof record, at) == sizeof record;
          at += (off_t)(sizeof record + record.size))
         lost = lost || record.kind == KIND_LOST;
     return lost;
@@ -86,24 +77,17 @@ static bool has_lost(struct shim_undo *self)
 
 static void open_undo(struct shim_undo *self, const struct shim_file *file, const char *directory)
 {
-    char name[PATH_MAX + 64], head[HEAD_MAX];
-    snprintf(name, sizeof name, "%s/%llx-%llu", directory, (unsigned long long)file->device,
-             (unsigned long long)file->inode);
-    int size = snprintf(head, sizeof head, "%s\n", file->path);
+    char name[PATH_MAX + SHIM_ID_BYTES], id[SHIM_ID_BYTES], link[64];
+    shim_identify(file->fd, "", id);
+    snprintf(name, sizeof name, "%s/%s", directory, id);
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file->fd);
     self->device = file->device;
     self->inode = file->inode;
-    self->head = size;
-    self->file = open(file->path, O_RDONLY | O_CLOEXEC);
+    self->file = open(link, O_RDONLY | O_CLOEXEC);
     self->log = open(name, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (self->file < 0 || self->log < 0)
         shim_die("cannot keep an undo log", name);
-    if (file->size > 0 && is_of(self, head)) {
-        self->lost = has_lost(self);
-        return;
-    }
-    if (syscall(SYS_ftruncate, self->log, 0L) != 0 ||
-        syscall(SYS_write, self->log, head, (size_t)size) != size)
-        shim_die("cannot write the undo log", name);
+    self->lost = has_lost(self);
 }
 
 /* A descriptor of a deleted file would keep its blocks, as after a compaction. */
@@ -145,7 +129,7 @@ static struct shim_undo *find(const struct shim_file *file, const char *director
 struct shim_undo *shim_undo_lock(const struct shim_file *file)
 {
     const char *directory = getenv("MADKV_SHIM_UNDO");
-    if (directory == NULL || file->directory)
+    if (directory == NULL)
         return NULL;
     pthread_mutex_lock(&table.mutex);
     struct shim_undo *self = find(file, directory);
@@ -217,8 +201,11 @@ void shim_undo_note_sync(struct shim_undo *self, bool well)
         return;
     struct record record = {.kind = well ? KIND_SYNCED : KIND_LOST};
     self->lost = self->lost || !well;
-    if (self->lost)
-        append(self, &record, NULL);
-    else if (syscall(SYS_ftruncate, self->log, (long)self->head) != 0)
-        shim_die("cannot empty an undo log", strerror(errno));
+    if (!self->lost) {
+        struct stat status;
+        if (syscall(SYS_ftruncate, self->log, 0L) != 0 || fstat(self->file, &status) != 0)
+            shim_die("cannot empty an undo log", strerror(errno));
+        record = (struct record){.kind = KIND_SIZE, .file_size = (uint64_t)status.st_size};
+    }
+    append(self, &record, NULL);
 }

@@ -6,22 +6,23 @@
         disks.strikes("s0.1")                        # the calls that were struck, as text
         disks.tell("s0.1")                           # well again
         cluster.kill("s0.1")
-        disks.lose_power("s0.1")                     # what was not synced is gone
+        disks.lose_power("s0.1")                     # what was not synced is gone: bytes and names
         cluster.restart("s0.1")
 
 Rules strike a running process at once. Power can only be lost by a node that is dead. With
-`torn`, a random.Random, each sector that was not synced is lost or kept by chance.
+`torn`, a random.Random, each sector and each change of a name that was not synced is lost or kept by chance.
 """
 
 import bisect
 import os
+import shutil
 import struct
 
-from lab import cluster as local
+from lab import cluster as local, entries
 
 SECTOR_BYTES = 512
 RECORD = struct.Struct("=5Q")   # kind, offset, length, file size, size: tests/shim/undo.c
-WRITE, DURABLE, SYNCED, LOST = 1, 2, 3, 4
+WRITE, DURABLE, SYNCED, LOST, SIZE = 1, 2, 3, 4, 5
 
 
 def shim_path(build=None):
@@ -37,12 +38,14 @@ class Disks:
         """`directory`: for rules and undo logs, outside of the nodes' data."""
         self.directory = directory
         self.shim = shim_path(build)
+        self._roots = {}
         os.makedirs(directory, exist_ok=True)
 
     def env(self, name, data_path):
         """The environment that puts the shim before node `name`."""
         os.makedirs(self._undo(name), exist_ok=True)
-        return {"LD_PRELOAD": self.shim, "MADKV_SHIM_DIR": os.path.realpath(data_path),
+        self._roots[name] = os.path.realpath(data_path)
+        return {"LD_PRELOAD": self.shim, "MADKV_SHIM_DIR": self._roots[name],
                 "MADKV_SHIM_CONTROL": self._control(name), "MADKV_SHIM_UNDO": self._undo(name)}
 
     def tell(self, name, *rules):
@@ -62,14 +65,18 @@ class Disks:
 
     def lose_power(self, name, torn=None):
         """Takes back what the dead node had not synced; returns how many bytes of how many files."""
-        lost, files = 0, 0
-        for entry in sorted(os.listdir(self._undo(name))):
-            path = os.path.join(self._undo(name), entry)
-            count = play_back(path, entry, torn)
-            os.remove(path)
-            lost += count
-            files += count > 0
-        return lost, files
+        history = self.history(name)
+        tree = history.tree(lambda _: torn and torn.random() < 0.5)
+        counts = [play_back(history.log_of(file), history.paths[file], torn)
+                  for file in sorted(set(tree.values()) & history.paths.keys())]
+        history.put_back(tree)
+        shutil.rmtree(self._undo(name))
+        os.mkdir(self._undo(name))
+        return sum(counts), sum(map(bool, counts))
+
+    def history(self, name):
+        """The directory of a node that is dead or stopped, and the changes of its names."""
+        return entries.History(self._roots[name], self._undo(name))
 
     def _control(self, name):
         return os.path.join(self.directory, name + ".rules")
@@ -90,6 +97,14 @@ def records(log):
         if kind == SYNCED:
             note_synced(found)
     return found
+
+
+def is_all_flushed(path, size):
+    """Whether the undo log at `path` has nothing to take back from a file of that size."""
+    if not os.path.exists(path):
+        return True
+    with open(path, "rb") as log:
+        return log.read(2 * RECORD.size) == RECORD.pack(SIZE, 0, 0, size, 0)
 
 
 def note_synced(found):
@@ -146,18 +161,13 @@ def keep_some(kept, offset, length, torn):
             kept.add(begin, min(offset + length, (sector + 1) * SECTOR_BYTES))
 
 
-def play_back(path, name, torn=None):
-    """Undoes one log, last record first; returns how many bytes that changed or cut off."""
+def play_back(path, target, torn=None):
+    """Undoes the log at `path`, if there is one, last record first; returns how many bytes that changed or cut off."""
+    if not os.path.exists(path):
+        return 0
     with open(path, "rb") as log:
-        target = log.readline().decode("utf-8", "surrogateescape").rstrip("\n")
         found = records(log)
-    device, inode = name.split("-")
-    try:
-        status = os.stat(target)
-    except FileNotFoundError:
-        return 0
-    if (status.st_dev, status.st_ino) != (int(device, 16), int(inode)):
-        return 0
+    status = os.stat(target)
     kept, size, lost = Ranges(), status.st_size, 0
     with open(target, "r+b") as file:
         for kind, offset, length, file_size, old in reversed(found):
@@ -173,6 +183,8 @@ def play_back(path, name, torn=None):
             elif kind == DURABLE:
                 kept.add(offset, offset + length)
                 size = max(size, offset + length)
+            elif kind == SIZE and size > file_size:
+                size = torn.randint(file_size, size) if torn else file_size
         size = max(size, kept.end)
         lost += max(status.st_size - size, 0)
         file.truncate(size)
