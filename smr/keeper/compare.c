@@ -9,7 +9,8 @@
  *
  * A copy is no witness: it has the state of the replica that it was copied from, right or wrong. So
  * a replica marks itself before it takes a peer's state. It drops the mark once all other voters
- * have shown the same state, since then no dispute is older than the copy.
+ * have shown the same state, since then no dispute is older than the copy. A replica that fetches a
+ * snapshot is no witness either, but it is one again if a peer's log brings it up to date first.
  *
  * Nor may a dispute end because one party falls behind and copies the other. So a replica marks
  * whom it differs from. Until that is settled, it takes a snapshot only from a witness that it does
@@ -76,6 +77,12 @@ void compare_note_copy(struct keeper *self, wire_slot slot)
     store_marks(self);
 }
 
+/* Peers rely on an answer until the next one, and a fetch may end before that. */
+static bool may_be_copy(const struct keeper *self)
+{
+    return self->marks.is_copy || self->fetching;
+}
+
 void compare_forget_disputes(struct keeper *self)
 {
     self->marks.opponents = 0;
@@ -111,7 +118,7 @@ static bool is_confirmed(const struct keeper *self)
 /* Returns the opponents that witness no longer, if a majority of witnesses has the own state. */
 static unsigned settled_disputes(const struct keeper *self)
 {
-    unsigned agreeing = !self->marks.is_copy;
+    unsigned agreeing = !may_be_copy(self);
     unsigned gone = 0;
     for (wire_replica peer = 0; peer < self->electorate.voters; peer++) {
         const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
@@ -168,7 +175,7 @@ void compare_receive_question(struct keeper *self, const struct wire_message *m,
                                         .batch = own.batch,
                                         .log = own.log,
                                         .state = own.state,
-                                        .votes = self->votes && !self->marks.is_copy};
+                                        .votes = self->votes && !may_be_copy(self)};
     history_sign(self, &answer);
     /* The peer cuts its log by the answer's chosen slot (slots.c), so the disk records that first. */
     bool records = self->protocol->disks_vote && self->log_room != SMR_ROOM_NONE;

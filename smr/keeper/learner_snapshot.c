@@ -79,7 +79,6 @@ void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out)
         if (!self->fetching) {
             self->counters.fetches_wanted++;
             self->held_there = 0;
-            compare_note_copy(self, self->applied);
         }
         send_fetch(self, from, out);
     } else {
@@ -136,11 +135,18 @@ void learner_relay_ask(struct keeper *self, const struct wire_message *m, struct
     n->payload = buf_ref(m->payload);
 }
 
+/* The last piece lets the checkpointer install the peer's state, so the mark of a copy is stored before that piece passes.
+ * A fetch that ends sooner has copied nothing. */
 void learner_relay_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     if (m->sender.role != WIRE_ROLE_STREAMER || m->sender.replica == self->self.replica) {
         self->counters.senseless_messages++;
         return;
+    }
+    if (m->type == WIRE_MESSAGE_SNAPSHOT && m->snapshot.image && m->snapshot.last) {
+        if (!self->fetching)
+            return; /* it is late, or the checkpointer has missed that the fetch is over */
+        compare_note_copy(self, self->applied);
     }
     struct wire_message *n = smr_out_tell(out, &self->self, m->type, WIRE_ROLE_CHECKPOINTER);
     if (m->type == WIRE_MESSAGE_SNAPSHOT) {

@@ -22,6 +22,7 @@ PROFILES = {
     "raft": ["--protocol", "raft"],
     "quepaxa": ["--protocol", "quepaxa"],
     "figure 8": ["--protocol", "raft", "--fault", "figure_8"],
+    "abandoned fetch": ["--fault", "abandoned_fetch"],
     "expiry": ["--scenario", "expiry"],
     "new machines": ["--scenario", "new_machines"],
     "neighbours": focus("neighbour,replace,crash,crash_leader"),

@@ -1,6 +1,7 @@
 /* madkv-sim: many lives, one per seed. Prints how often everything happened, and fails if something
  * that ought to happen never did: seeds must not pass because nothing went wrong. */
 #include "tests/sim/sim_features.h"
+#include "tests/sim/sim_scripts.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -166,7 +167,7 @@ int main(int argc, char **argv)
          .text = &protocol},
         {.name = "fault", .argument = "KIND",
          .help = "a quiet life in which that goes wrong once, after 3 s: crash, crash_leader, isolate, lose_disk, grow, shrink, "
-                 "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c; or a scene of sim_scene_steps.c",
+                 "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c; or a scene of sim_scene_steps.c or sim_scripts.c",
          .text = &sim_only_fault},
         {.name = "only", .argument = "NAME,...|none",
          .help = "leave out all other faults and features that a seed has (tests/sim/sim_features.c)", .text = &only},
@@ -201,7 +202,11 @@ int main(int argc, char **argv)
     sim_scene = sim_scene_find(sim_only_fault);
     if (sim_scene != NULL && protocol == NULL)
         sim_protocol = sim_scene->protocol;
-    if (sim_only_fault != NULL && sim_scene == NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
+    sim_script = sim_script_find(sim_only_fault);
+    if (sim_script != NULL && protocol != NULL && (sim_script->protocols >> sim_protocol & 1) == 0)
+        wire_flags_fail(&program, "protocol", protocol, "one that tests/sim/sim_scripts.c lists for this scene");
+    if (sim_only_fault != NULL && sim_scene == NULL && sim_script == NULL && sim_kind_of(sim_only_fault) == 0 &&
+        !sim_operator_has_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
     if (sim_only_scenario != NULL && !sim_scenario_exists(sim_only_scenario))
         wire_flags_fail(&program, "scenario", sim_only_scenario, "a name that tests/sim/sim_scenarios.c lists");

@@ -8,6 +8,7 @@
 #include "tests/sim/sim_only_voter.h"
 #include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
+#include "tests/sim/sim_scripts.h"
 #include "tests/sim/sim_serial.h"
 #include "tests/sim/sim_truth.h"
 
@@ -220,7 +221,7 @@ static bool has_found_all(struct sim *sim)
     return all;
 }
 
-static void await_repair(struct sim *sim, const char *fault)
+void sim_await_repair(struct sim *sim, const char *fault)
 {
     live(sim, sim->now + FOUND_WITHIN, has_found_all);
     if (!has_found_all(sim))
@@ -228,12 +229,23 @@ static void await_repair(struct sim *sim, const char *fault)
     sim_converge(sim);
 }
 
-/* A copy is no witness, but all its peers confirm it soon. */
+static bool may_need_snapshot(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    bool may = false;
+    for (int i = 0; i < group->replica_count && node->alive; i++)
+        may |= smr_keeper_chosen(node->roles.acceptor) < sim->nodes[group->first_node + i].dir.durable_cut;
+    return may;
+}
+
+/* A copy is no witness, but all its peers confirm it soon. A manager may be about to become one: with older managers
+ * sim_converge does not ask `status`, and so does not wait for a manager that is behind. */
 static bool has_only_witnesses(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
-        if (sim_node_is_in_use(sim, node) && node->dir.log.ops->marks(node->dir.log.self).is_copy)
+        if (sim_node_is_in_use(sim, node) &&
+            (node->dir.log.ops->marks(node->dir.log.self).is_copy || may_need_snapshot(sim, node)))
             return false;
     }
     return true;
@@ -250,12 +262,12 @@ static void spoil_replicas(struct sim *sim)
         sim_health_ask(sim);
         live(sim, sim->now + WITNESSED_WITHIN, NULL);
         if (sim_copy_put_back(sim))
-            await_repair(sim, "the disk that went back in time");
+            sim_await_repair(sim, "the disk that went back in time");
     }
     if (sim->weather.diverges)
         live(sim, sim->now + 2 * WITNESSED_WITHIN, has_only_witnesses);
     if (sim->weather.diverges && sim_diverge(sim))
-        await_repair(sim, "the replica whose state went wrong");
+        sim_await_repair(sim, "the replica whose state went wrong");
     if (sim->weather.puts_back_many)
         sim_repair_put_back_many(sim);
     if (sim->weather.spreads_wrong_state)
@@ -294,6 +306,8 @@ static bool is_absent(const struct sim *sim, const struct sim_node *node)
 static void draw(struct sim *sim)
 {
     sim->protocol = sim_protocol != WIRE_PROTOCOLS ? sim_protocol : (enum wire_protocol)sim_draw(sim, "protocol", WIRE_PROTOCOLS);
+    while (sim_script != NULL && (sim_script->protocols >> sim->protocol & 1) == 0)
+        sim->protocol = (sim->protocol + 1) % WIRE_PROTOCOLS;
     sim->quepaxa = sim->protocol == WIRE_PROTOCOL_QUEPAXA;
     sim->happenings->quepaxa_lives += sim->quepaxa;
     sim->chain = sim->protocol == WIRE_PROTOCOL_CHAIN;
@@ -339,7 +353,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     }
     sim_lines_lie(sim);
     live(sim, sim->faults_end + 1, NULL);
-    bool may_finish = sim_serve_by_majority(sim) && finish(sim);
+    bool may_finish = sim_serve_by_majority(sim) && (sim_script != NULL ? sim_script->play(sim) : finish(sim));
     sim_serial_check(sim, may_finish);
     sim_check_history(sim);
     sim_backup_check(sim);

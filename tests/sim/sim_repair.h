@@ -17,8 +17,10 @@ void sim_repair_spread_wrong_state(struct sim *sim);
 void sim_pass(struct sim *sim, wire_time time);
 /* Returns true if all replicas are equal, and `status` says so. */
 bool sim_has_converged(struct sim *sim);
-/* Both fail the life if they take too long. */
+/* These fail the life if they take too long. */
 void sim_converge(struct sim *sim);
 void sim_serve_new_client(struct sim *sim);
+/* Waits until each outdated or diverged replica knows that, and then converges. */
+void sim_await_repair(struct sim *sim, const char *fault);
 
 #endif

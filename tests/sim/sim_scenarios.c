@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "tests/sim/sim_features.h"
+#include "tests/sim/sim_scripts.h"
 
 enum { VARIED_LIVES = 300, VARIED_DENSE_LIVES = 700 }; /* per thousand */
 
@@ -413,6 +414,8 @@ static void lesson(struct sim *sim)
                                           .think_max = 60 * WIRE_MS};
     if (sim_scene != NULL)
         sim_scene_draw(sim);
+    if (sim_script != NULL)
+        sim_script_draw(sim);
 }
 
 /* --- the table -------------------------------------------------------------------------------- */

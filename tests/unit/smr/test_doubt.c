@@ -2,6 +2,7 @@
  * compare.c for copies. */
 #include "smr/group.h"
 #include "smr/memory/memory_log.h"
+#include "smr/snapshot/snapshot.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
 #include "wire/log/feature.h"
@@ -368,6 +369,17 @@ static void want_snapshot(void)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.fetching_snapshot"), 1);
 }
 
+/* Returns true if the checkpointer gets that piece of a snapshot. */
+static bool passes_piece(bool is_image, bool is_last)
+{
+    struct wire_message piece =
+        FROM(STREAMER, 1, SNAPSHOT, .snapshot = {.image = is_image, .last = is_last},
+             .payload = no_bytes());
+    piece.snapshot.checksum = smr_snapshot_checksum(&piece);
+    feed(piece);
+    return stand_count(stand, WIRE_MESSAGE_SNAPSHOT) > 0;
+}
+
 TEST(test_copy_is_no_witness_until_all_peers_have_shown_its_state)
 {
     begin(WIRE_DOUBT_NONE);
@@ -375,7 +387,8 @@ TEST(test_copy_is_no_witness_until_all_peers_have_shown_its_state)
     show(2, CHOSEN, OWN, true);
     ck_assert(own_answer()->votes);
     want_snapshot();
-    ck_assert(marks().is_copy);
+    ck_assert(!own_answer()->votes);
+    ck_assert(passes_piece(true, true) && marks().is_copy);
     feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = 60, .saved = 60}));
     take_digest(60);
     show(1, 60, OWN, true);
@@ -386,16 +399,19 @@ TEST(test_copy_is_no_witness_until_all_peers_have_shown_its_state)
     ck_assert(!marks().is_copy && own_answer()->votes);
 }
 
-TEST(test_replica_that_its_leader_has_brought_up_wants_no_snapshot_any_more)
+TEST(test_replica_that_its_leader_has_brought_up_takes_no_snapshot_and_stays_a_witness)
 {
     begin(WIRE_DOUBT_NONE);
     want_snapshot();
+    ck_assert(passes_piece(false, true) && passes_piece(true, false));
     for (wire_slot slot = CHOSEN + 1; slot <= 60; slot++)
         feed(FROM(PROPOSER, 1, ACCEPT, .accept = {BALLOT(3, 1), .slot = slot, .chosen = slot},
                   .payload = batch_of("x")));
     feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {BALLOT(3, 1), .chosen = 60}));
     stand_pass(stand, WIRE_SECOND);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.fetching_snapshot"), 0);
+    ck_assert(!passes_piece(true, true));
+    ck_assert(!marks().is_copy && own_answer()->votes);
 }
 
 TEST(test_state_that_a_guest_has_fetched_is_a_copy)

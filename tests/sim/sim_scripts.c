@@ -1,0 +1,143 @@
+#include "tests/sim/sim_scripts.h"
+
+#include "smr/keeper/keeper.h"
+#include "tests/sim/sim_progress.h"
+#include "tests/sim/sim_repair.h"
+
+#define STEP_WITHIN (20 * WIRE_SECOND)
+#define WITNESSED_WITHIN (3 * WIRE_SECOND) /* peers have compared a replica with themselves */
+
+/* Runs event by event until the condition holds. */
+#define AWAIT(sim, condition)                                                                      \
+    for (wire_time until = (sim)->now + STEP_WITHIN; !(condition);)                                \
+    step(sim, until, #condition)
+
+enum { REPLICAS = 3, CALLS = 8 };
+
+const struct sim_script *sim_script;
+
+static void step(struct sim *sim, wire_time until, const char *awaited)
+{
+    if (sim->now > until)
+        sim_fail(sim, "the scene waits in vain for %s", awaited);
+    sim_pass(sim, 1);
+}
+
+/* Counts round the partition from its leader, which is 0. */
+static struct sim_node *after_leader(struct sim *sim, int places)
+{
+    struct sim_node *nodes = &sim->nodes[sim_group_newest(sim, 0)->first_node];
+    for (int i = 0; i < REPLICAS; i++) {
+        if (sim_node_leads(&nodes[i]))
+            return &nodes[(i + places) % REPLICAS];
+    }
+    sim_fail(sim, "the scene needs a leader");
+}
+
+static void set_cut(struct sim *sim, const struct sim_node *one, const struct sim_node *other,
+                    bool is_cut)
+{
+    sim_note(sim, "%-4s ******** %s %s", one->name, is_cut ? "is cut off from" : "reaches",
+             other->name);
+    sim->cut[one->index][other->index] = sim->cut[other->index][one->index] = is_cut;
+}
+
+static void switch_off(struct sim *sim, struct sim_node *node)
+{
+    sim_machine_switch_off(sim, node, "is switched off");
+    node->start_at = WIRE_NEVER;
+}
+
+/* The operator starts it at its next look. */
+static void switch_on(struct sim_node *node)
+{
+    node->start_at = 0;
+}
+
+static void write_by_new_client(struct sim *sim)
+{
+    sim->clients[0].calls_left = CALLS;
+    sim_client_replace(sim, &sim->clients[0], true);
+    AWAIT(sim, sim_clients_done(sim));
+}
+
+static void cut_log(struct sim *sim, struct sim_node *node, wire_slot beyond)
+{
+    const struct wire_message order = {.type = WIRE_MESSAGE_ADMIN,
+                                       .sender.group = node->group,
+                                       .admin.action = WIRE_ADMIN_CHECKPOINT};
+    sim_pass(sim, WIRE_SECOND); /* it has applied the last write */
+    sim_network_order(sim, node, &order);
+    AWAIT(sim, node->dir.saved > beyond);
+    write_by_new_client(sim); /* the cut goes with a later commit */
+    AWAIT(sim, node->dir.durable_cut > beyond);
+}
+
+static void keep_short_tail(struct sim *sim)
+{
+    sim->weather.checkpointing.tail_slots = 1;
+}
+
+/* --- a fetch that copies nothing -------------------------------------------------------------- */
+
+static bool has_wanted_snapshot(const struct sim_node *node)
+{
+    return node->alive && smr_keeper_counters(node->roles.acceptor)->fetches_wanted > 0;
+}
+
+/* A replica begins to fetch a snapshot, but then gets the slots from the leader's log. So it has
+ * copied no state, and must help to outvote a peer whose state has gone wrong. */
+static bool abandon_fetch(struct sim *sim)
+{
+    struct sim_node *leader = after_leader(sim, 0);
+    struct sim_node *wrong = after_leader(sim, 1);
+    struct sim_node *late = after_leader(sim, 2);
+    const wire_slot held = smr_keeper_chosen(late->roles.acceptor);
+    switch_off(sim, late);
+    write_by_new_client(sim);
+    cut_log(sim, wrong, held + 1);
+    sim_note(sim, "%-4s ******** applies altered batches from now on", wrong->name);
+    wrong->diverges = true;
+    sim_health_ask(sim);
+    sim_pass(sim, WITNESSED_WITHIN);
+    set_cut(sim, late, leader, true);
+    switch_on(late);
+    AWAIT(sim, has_wanted_snapshot(late));
+    set_cut(sim, late, wrong, true);
+    set_cut(sim, late, leader, false);
+    AWAIT(sim, smr_keeper_chosen(late->roles.acceptor) > wrong->dir.saved);
+    if (late->dir.saved > held)
+        sim_fail(sim, "%s has installed a snapshot, which the scene must prevent", late->name);
+    set_cut(sim, late, wrong, false);
+    sim_await_repair(sim, "the replica whose state went wrong");
+    return true;
+}
+
+/* --- the table -------------------------------------------------------------------------------- */
+
+enum {
+    ELECTED = 1U << WIRE_PROTOCOL_MULTIPAXOS | 1U << WIRE_PROTOCOL_RAFT,
+    MAJORITIES = ELECTED | 1U << WIRE_PROTOCOL_QUEPAXA,
+};
+
+static const struct sim_script scripts[] = {
+    {"abandoned_fetch", MAJORITIES, keep_short_tail, abandon_fetch},
+};
+
+const struct sim_script *sim_script_find(const char *name)
+{
+    for (size_t i = 0; name != NULL && i < sizeof scripts / sizeof *scripts; i++) {
+        if (strcmp(scripts[i].name, name) == 0)
+            return &scripts[i];
+    }
+    return NULL;
+}
+
+void sim_script_draw(struct sim *sim)
+{
+    sim->admin.managers = 1;
+    sim->workload.calls_min = CALLS;
+    sim->workload.swaps = true;
+    if (sim_script->draw != NULL)
+        sim_script->draw(sim);
+}
