@@ -225,6 +225,7 @@ struct keeper {
     unsigned unsought;            /* looks since it could have been reborn but for that */
     wire_slot wanted;             /* reborn, adopted: known chosen up to there before it votes */
     bool accepts_loss;            /* as in smr_config */
+    bool has_named_loss;          /* this process has asked the operator to accept one */
     wire_time reports_from;       /* of only_voter.c: the peers' earlier reports do not count; 0: none counts yet */
     wire_time birth_deadline;     /* peers are shown this disk again then */
     uint64_t seed;                /* of the nonce of a new birth */
@@ -353,6 +354,8 @@ void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out);
 bool only_voter_is_new(const struct keeper *self);
 /* Returns true if this is such a disk, and that replica's proposer might rely on its memory. */
 bool only_voter_ignores(const struct keeper *self, wire_replica proposer);
+/* Returns true if such a disk has heard all other seats, and may vote only if the operator accepts a loss. */
+bool only_voter_needs_operator(const struct keeper *self);
 /* Repeats the messages of such a disk that does not vote yet. */
 void only_voter_wake(struct keeper *self, wire_time now, struct smr_out *out);
 /* Takes such a disk's next step towards voting. Returns true if it may vote now. */

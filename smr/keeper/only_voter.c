@@ -20,7 +20,11 @@
  *             of them, whose promise names the new disk. So the lost disk never votes alone.
  *             QuePaxa promises nothing, and needs both majorities for each slot of a change.
  *   loss      The operator accepts it, and all other seats have recorded the new disk. It learns
- *             each slot that any of them knows to be chosen, so that no two replicas differ. */
+ *             each slot that any of them knows to be chosen, so that no two replicas differ.
+ *
+ * The joiner registers the disk only if it expects one of them. But the lost disk may run again, and
+ * collect promises before the others have recorded the new one. They cannot tell whether their
+ * promises have reached it, so the new disk then needs the operator after all. */
 #include "smr/keeper/keeper_state.h"
 
 #include "wire/log/feature.h"
@@ -76,6 +80,13 @@ static bool are_enough(const struct keeper *self, struct witnesses found)
            (self->accepts_loss && found.count + 1 == self->replica_count);
 }
 
+bool only_voter_needs_operator(const struct keeper *self)
+{
+    const struct witnesses found = find_witnesses(self, 0);
+    return only_voter_is_new(self) && !self->hard.admitted && !self->adopted &&
+           found.count == self->replica_count - 1U && !are_enough(self, found);
+}
+
 /* A leader tells its own log of a chosen slot a little later than its applier. So the peers' reports
  * count only a lease after they have shut out the lost disk. */
 static void learn_from_witnesses(struct keeper *self, wire_time now, struct smr_out *out)
@@ -104,6 +115,12 @@ void only_voter_wake(struct keeper *self, wire_time now, struct smr_out *out)
         keeper_tell_proposer(self, now, out);
     else
         doubt_ask_all(self, now, out);
+    if (self->has_named_loss || !only_voter_needs_operator(self))
+        return;
+    self->has_named_loss = true;
+    smr_out_warn(out, "recovering: only this replica's lost disk may hold the newest writes, and "
+                      "that disk is out of date now; give --accept_data_loss to go on with the "
+                      "others' data");
 }
 
 bool only_voter_prepare(struct keeper *self, wire_time now, struct smr_out *out)

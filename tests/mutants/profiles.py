@@ -23,6 +23,7 @@ PROFILES = {
     "quepaxa": ["--protocol", "quepaxa"],
     "figure 8": ["--protocol", "raft", "--fault", "figure_8"],
     "abandoned fetch": ["--fault", "abandoned_fetch"],
+    "missed promises": ["--fault", "missed_promises"],
     "expiry": ["--scenario", "expiry"],
     "new machines": ["--scenario", "new_machines"],
     "neighbours": focus("neighbour,replace,crash,crash_leader"),

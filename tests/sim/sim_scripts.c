@@ -1,6 +1,7 @@
 #include "tests/sim/sim_scripts.h"
 
 #include "smr/keeper/keeper.h"
+#include "tests/sim/sim_only_voter.h"
 #include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
 
@@ -78,6 +79,11 @@ static void keep_short_tail(struct sim *sim)
     sim->weather.checkpointing.tail_slots = 1;
 }
 
+static void allow_resizing(struct sim *sim)
+{
+    sim->admin.changes_replicas = true;
+}
+
 /* --- a fetch that copies nothing -------------------------------------------------------------- */
 
 static bool has_wanted_snapshot(const struct sim_node *node)
@@ -122,6 +128,7 @@ enum {
 
 static const struct sim_script scripts[] = {
     {"abandoned_fetch", MAJORITIES, keep_short_tail, abandon_fetch},
+    {"missed_promises", ELECTED, allow_resizing, sim_only_voter_miss_promises},
 };
 
 const struct sim_script *sim_script_find(const char *name)

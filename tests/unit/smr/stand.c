@@ -304,6 +304,17 @@ wire_slot stand_drop(struct stand *stand)
     return take(stand, SMR_DROP, "a drop")->upto;
 }
 
+bool stand_has_said(const struct stand *stand, const char *text)
+{
+    for (size_t i = stand->seen; i < stand->out.count; i++) {
+        const struct smr_effect *effect = &stand->out.effects[i];
+        if (effect->kind == SMR_SAY && memmem(effect->say.line->data, effect->say.line->size, text,
+                                              strlen(text)) != NULL)
+            return true;
+    }
+    return false;
+}
+
 void stand_said(struct stand *stand, const char *text)
 {
     while (stand->seen < stand->out.count && stand->out.effects[stand->seen].kind != SMR_SAY)

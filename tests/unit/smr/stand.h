@@ -89,6 +89,8 @@ wire_slot stand_cut(struct stand *stand);
 wire_slot stand_drop(struct stand *stand);
 /* Passes over effects up to the next line for people, which must begin with that text. */
 void stand_said(struct stand *stand, const char *text);
+/* Returns true if a line among the effects that were not passed over holds that text. */
+bool stand_has_said(const struct stand *stand, const char *text);
 /* Nothing is left to look at. */
 void stand_nothing(const struct stand *stand);
 /* Does not look at the rest. */

@@ -75,6 +75,27 @@ TEST_LOOP(test_new_disk_votes_by_itself_if_a_majority_has_promised_no_new_ballot
     ck_assert(comes_to_vote() == (_i == 0));
 }
 
+/* Returns how often it logs the flag. */
+static int count_requests_for_consent(void)
+{
+    int count = 0;
+    for (int i = 0; i < 10; i++) {
+        answer();
+        count += stand_has_said(stand, "--accept_data_loss");
+    }
+    return count;
+}
+
+TEST(test_new_disk_asks_for_consent_once_no_peer_is_left_to_rule_out_a_loss)
+{
+    begin(WIRE_PROTOCOL_MULTIPAXOS, false, false);
+    peers[3].round = peers[4].round = NEW_ROUND;
+    peers[4].is_down = true;
+    ck_assert_int_eq(count_requests_for_consent(), 0);
+    peers[4].is_down = false;
+    ck_assert_int_eq(count_requests_for_consent(), 1);
+}
+
 TEST(test_new_disk_of_a_growing_group_needs_the_operator)
 {
     begin(WIRE_PROTOCOL_MULTIPAXOS, true, false);
