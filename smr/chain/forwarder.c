@@ -427,6 +427,8 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
         wire_figure_number(out, "chain.since_epoch", self->view.members[self->place].since);
     }
     wire_figure_number(out, "chain.whole", self->whole && self->place >= 0 && self->old_disk.since == 0);
+    wire_figure_number(out, "chain.whole_members", chain_epoch_whole_members(self));
+    wire_figure_number(out, "chain.damaged_slot", self->whole ? 0 : self->damaged);
     wire_figure_number(out, "chain.lost", self->loss.since != 0);
     wire_figure_number(out, "chain.ahead", self->old_chain.since != 0);
     wire_figure_number(out, "chain.old_disk", self->old_disk.said_at != 0);

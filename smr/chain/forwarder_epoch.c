@@ -1,6 +1,8 @@
 /* Views from the managers, the leases that come with them, and what a new epoch begins with. */
 #include "smr/chain/forwarder_state.h"
 
+#include <inttypes.h>
+
 #include "wire/log/entry.h"
 
 #define TROUBLE_SURE_AFTER (3 * WIRE_SECOND) /* a shorter one may come from a late message, or mend itself */
@@ -72,22 +74,23 @@ static bool is_lost(struct forwarder *self, wire_time now)
     return stuck || is_deaf || (member && (self->broken || !self->fit || chain_plan_lets_go(self, reached(self, now)) || self->gives_way));
 }
 
-bool chain_epoch_is_lost(const struct forwarder *self)
+uint64_t chain_epoch_whole_members(const struct forwarder *self)
 {
+    uint64_t members = 0;
     for (int i = 0; i < self->view.count; i++) {
         const struct wire_chain_member *member = &self->view.members[i];
         bool whole = member->whole || (i == self->place && self->whole);
         if (whole && !forwarder_is_replaced(self, member))
-            return false;
+            members |= (uint64_t)1 << member->replica;
     }
-    return self->view.count > 0;
+    return members;
 }
 
 /* What was acknowledged is gone with the disks that held it, and nothing may be built on less. That some
  * member holds everything the managers may hear a little later than it does. */
 static void note_loss(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    note_trouble(&self->loss, now, chain_epoch_is_lost(self));
+    note_trouble(&self->loss, now, self->view.count > 0 && chain_epoch_whole_members(self) == 0);
     say_trouble(&self->loss, now,
                 "no replica left in this chain has all acknowledged writes: each that had them was started on "
                 "another disk since. Its calls wait for ever: save what is left with madkv-admin salvage", out);
@@ -263,7 +266,7 @@ static void leave_epoch(struct forwarder *self, struct smr_out *out)
     chain_slots_empty(self);
     self->fenced = self->linked = self->link_ready = self->goal_told = self->tail_heard = false;
     self->broken = self->recovery_ended = false;
-    self->held = self->taken = self->told_acked = self->vouched = 0;
+    self->damaged = self->held = self->taken = self->told_acked = self->vouched = 0;
     self->ask_deadline = WIRE_NEVER;
     self->newer = (struct wire_ballot){0};
 }
@@ -385,12 +388,16 @@ static void recover_entry(struct forwarder *self, const struct wire_entry *entry
 }
 
 /* The head has no predecessor that could send lost slots again. */
-static void note_damage(struct forwarder *self)
+static void note_damage(struct forwarder *self, wire_slot slot, struct smr_out *out)
 {
     self->recovery_ended = true;
-    if (forwarder_is_head(self))
-        self->broken = true;
+    self->damaged = slot;
     self->whole = false;
+    if (!forwarder_is_head(self))
+        return;
+    self->broken = true;
+    smr_out_warn(out, "slot %" PRIu64 " of the log is damaged, so the chain waits for another member with all "
+                 "acknowledged writes; if it has none, save the data with madkv-admin salvage", slot);
 }
 
 static void become_active(struct forwarder *self, wire_time now, struct smr_out *out)
@@ -444,7 +451,7 @@ static void adopt_chunk(struct forwarder *self, wire_time now, const struct wire
     while (!self->recovery_ended && wire_entry_next(&in, &entry))
         recover_entry(self, &entry);
     if (m->promise.damaged && !self->recovery_ended)
-        note_damage(self);
+        note_damage(self, m->promise.through + 1, out);
     self->prepare_next = m->promise.through + 1;
     if (!m->promise.last && !self->recovery_ended)
         chain_epoch_prepare(self, out);

@@ -94,6 +94,7 @@ struct forwarder {
     wire_slot prepare_next;            /* adopting: next chunk asked of the own keeper */
     wire_slot recovered;               /* adopting, comparing: the history reaches at least to here */
     bool broken;                       /* it lost what it held, and nobody before it has it */
+    wire_slot damaged;                 /* an unreadable record that it met when it adopted the epoch; 0: none */
     bool recovery_ended;               /* adopting: what comes is no part of it */
     wire_slot held;                    /* active: what it held when it adopted the epoch */
     bool whole;                        /* it holds all that was acknowledged before the epoch */
@@ -241,8 +242,8 @@ bool chain_epoch_holds_lease(const struct forwarder *self, wire_time now);
 /* The chain has no head that takes calls, and soon will: the head's process has ended, or this replica is about to take
  * its place. */
 bool chain_epoch_is_vacant(const struct forwarder *self, wire_time now);
-/* As far as is known here, nobody is left who holds all that was acknowledged. */
-bool chain_epoch_is_lost(const struct forwarder *self);
+/* Returns a bit for each member whose disk was given all acknowledged writes, and was not replaced, as far as is known here. */
+uint64_t chain_epoch_whole_members(const struct forwarder *self);
 
 /* --- forwarder_compare.c ---------------------------------------------------------------------------- */
 

@@ -41,7 +41,8 @@ static void complain(struct keeper *self, wire_time now, struct smr_out *out)
         return;
     self->complained = now;
     smr_out_warn(out, "slot %" PRIu64 " of the log is damaged and no peer that answers has it: this replica "
-                 "neither leads nor promises until one does; start the other replicas",
+                 "neither leads nor promises until one does; start the other replicas, and if all run, "
+                 "save the data with madkv-admin salvage",
                  self->damaged);
 }
 

@@ -9,9 +9,11 @@ import shutil
 import pytest
 
 from backup_tests import admin
+from chain_tests import wait_members
 from harness import EXIT_STORAGE, run
-from nodes import IN_LMDB, come_back, state_files
-from lab.checks import end, figure, require, wait_until
+from nodes import IN_LMDB, come_back, restart, state_files
+from lab import cluster as local
+from lab.checks import end, figure, kill, require, wait_until
 from lab.guests import python_module
 
 KEYS = [f"session/{number:05}" for number in range(3000)]
@@ -106,6 +108,37 @@ def test_salvage_saves_each_sound_record_and_says_what_it_lacks(place, env):
     require(not lacks & set(KEYS) and "left out: its log" in said, said)
     with place.cluster(1, 1, 1) as other:
         require(admin(other.manager_addrs, "restore", place.path("saved"))["partial"], "the restore hides the loss")
+
+
+def test_status_leads_a_chain_whose_last_member_is_damaged_to_salvage(place):
+    """Follows the runbook's entry. The simulator has the other kinds of damage (sim_scripts.c)."""
+    servers = ("s0.0", "s0.1", "s0.2")
+    with place.cluster(1, 1, 3, protocol=local.CHAIN, alarms=True) as cluster:
+        with python_module().Client(cluster.manager_addrs, notice=None) as team:
+            team.put("early", "on all disks")
+            kill(cluster, *servers[1:])
+            wait_members(cluster, servers[:1])
+            team.put("damaged", "only the last member has this")
+            team.put("late", "on one disk")
+            for _ in range(8):  # they push the record from the journal into the log's tables
+                team.put("large", "x" * 1000000)
+        kill(cluster, "s0.0")
+        require(harm(cluster.data_path("s0.0") + "/data.mdb", b"the last member has"), "not in the log")
+        harm(cluster.data_path("s0.0") + "/journal", b"the last member has")
+        restart(cluster, *servers)
+        cluster.wait_for("only damage is named", lambda status:
+                         [problem["problem"] for problem in status["problems"]] == ["chain_damaged", "damaged"])
+        advice = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "status"]).stdout
+        require("salvage its disks" in advice and "runbook.md#chain_damaged" in advice, advice)
+        for name in servers:
+            end(cluster, name)
+        done = run("madkv-admin", ["salvage", "--into", place.path("saved"), *map(cluster.data_path, servers)])
+        done.ended_with(EXIT_STORAGE)
+        require("PARTIAL" in done.stdout + done.stderr and "which no directory has" in done.stderr, done.stderr)
+    with place.cluster(1, 1, 1, protocol=local.CHAIN) as other, python_module().Client(other.manager_addrs) as team:
+        admin(other.manager_addrs, "restore", place.path("saved"))
+        found = [team.get(key) for key in ("early", "damaged", "late")]
+        require(found == [b"on all disks", None, b"on one disk"], f"the restored cluster has {found}")
 
 
 @both_kinds

@@ -3,6 +3,7 @@
 FETCH = "smr/snapshot/fetch.c"
 STREAMER = "smr/snapshot/streamer.c"
 SLOTS = "smr/keeper/slots.c"
+TROUBLE = "tools/monitor/trouble.c"
 
 PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
     ("fetch waits for a dead source", FETCH, "if (!self->has_idle_offer)", "if (latest > 0)",
@@ -28,4 +29,14 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
      "stuck || (is_deaf && stuck) ||", "one member"),
     ("surplus member leaves the chain to a dead one", "smr/chain/forwarder_epoch.c",
      "lets_go(self, reached(self, now))", "lets_go(self, UINT64_MAX)", "one member"),
+    ("forwarder hides a damaged slot", "smr/chain/forwarder_epoch.c", "self->damaged = slot;", "", "damaged open slot"),
+    ("status overlooks a chain's damaged chosen slot", TROUBLE, "return chosen != 0 ? chosen :", "return",
+     "damaged chosen slot"),
+    ("status overlooks a chain's lost state", TROUBLE, 'picture_figure(replica, "acceptor.stateless").value != 0',
+     "false", "damaged state of a chain"),
+    ("status gives up a chain with a sound member", TROUBLE, "(whole & ~damaged) == 0", "damaged != 0", "unit-monitor"),
+    ("status gives up a chain whose member is being repaired", TROUBLE, '"fetch.bytes").value == 0',
+     '"fetch.bytes").value >= 0', "unit-monitor"),
+    ("status tells a damaged chain to start and to wait", TROUBLE, "found->kind == TROUBLE_CHAIN_DAMAGED", "false",
+     "unit-monitor"),
 ]]

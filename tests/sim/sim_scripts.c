@@ -1,5 +1,7 @@
 #include "tests/sim/sim_scripts.h"
 
+#include <inttypes.h>
+
 #include "smr/keeper/keeper.h"
 #include "tests/sim/sim_only_voter.h"
 #include "tests/sim/sim_progress.h"
@@ -55,10 +57,15 @@ static void switch_on(struct sim_node *node)
     node->start_at = 0;
 }
 
-static void write_by_new_client(struct sim *sim)
+static void begin_writes(struct sim *sim)
 {
     sim->clients[0].calls_left = CALLS;
     sim_client_replace(sim, &sim->clients[0], true);
+}
+
+static void write_by_new_client(struct sim *sim)
+{
+    begin_writes(sim);
     AWAIT(sim, sim_clients_done(sim));
 }
 
@@ -119,16 +126,87 @@ static bool abandon_fetch(struct sim *sim)
     return true;
 }
 
+/* --- a chain's last member is damaged --------------------------------------------------------- */
+
+/* Returns the head, which alone has the last writes. */
+static struct sim_node *shrink_chain(struct sim *sim)
+{
+    struct sim_node *head = after_leader(sim, 0);
+    switch_off(sim, after_leader(sim, 1));
+    switch_off(sim, after_leader(sim, 2));
+    write_by_new_client(sim);
+    return head;
+}
+
+static void damage_record(struct sim *sim, struct sim_node *node, wire_slot slot)
+{
+    switch_off(sim, node);
+    sim_note(sim, "%-4s ******** its record of slot %" PRIu64 " is damaged", node->name, slot);
+    smr_memory_log_damage(node->dir.log, slot);
+    sim->damaged = node->dir.damaged = true;
+}
+
+/* All replicas start. `status` must name the stop, and the operator salvages. */
+static bool await_salvage(struct sim *sim)
+{
+    const uint64_t stops = sim->happenings->stops_for_damage;
+    for (int i = 0; i < sim->node_count; i++)
+        switch_on(&sim->nodes[i]);
+    if (sim_serve_by_majority(sim) || sim->happenings->stops_for_damage == stops)
+        sim_fail(sim, "the damaged chain does not stop for its damage");
+    return false;
+}
+
+static bool holds_open_slot(const struct sim_directory *dir)
+{
+    struct wire_hard_state state;
+    wire_slot highest = 0;
+    dir->log.ops->load(dir->log.self, &state, &highest);
+    return highest > dir->durable_chosen;
+}
+
+/* The disk does not say yet that the slot was acknowledged, so the forwarder finds the damage. */
+static bool damage_open_slot(struct sim *sim)
+{
+    struct sim_node *head = shrink_chain(sim);
+    begin_writes(sim);
+    AWAIT(sim, holds_open_slot(&head->dir));
+    damage_record(sim, head, head->dir.durable_chosen + 1);
+    return await_salvage(sim);
+}
+
+static bool damage_chosen_slot(struct sim *sim)
+{
+    struct sim_node *head = shrink_chain(sim);
+    damage_record(sim, head, head->dir.durable_chosen);
+    return await_salvage(sim);
+}
+
+static bool damage_state(struct sim *sim)
+{
+    struct sim_node *head = shrink_chain(sim);
+    cut_log(sim, head, head->dir.durable_chosen - 2);
+    switch_off(sim, head);
+    sim_note(sim, "%-4s ******** its base is damaged", head->name);
+    head->dir.base_damaged = true;
+    sim_copy_drop_state(head);
+    return await_salvage(sim);
+}
+
 /* --- the table -------------------------------------------------------------------------------- */
 
 enum {
     ELECTED = 1U << WIRE_PROTOCOL_MULTIPAXOS | 1U << WIRE_PROTOCOL_RAFT,
+    CHAINS = 1U << WIRE_PROTOCOL_CHAIN,
     MAJORITIES = ELECTED | 1U << WIRE_PROTOCOL_QUEPAXA,
 };
 
 static const struct sim_script scripts[] = {
     {"abandoned_fetch", MAJORITIES, keep_short_tail, abandon_fetch},
     {"missed_promises", ELECTED, allow_resizing, sim_only_voter_miss_promises},
+    {"damaged_open_slot", CHAINS, NULL, damage_open_slot},
+    {"damaged_chosen_slot", CHAINS, NULL, damage_chosen_slot},
+    {"damaged_state", CHAINS, keep_short_tail, damage_state},
 };
 
 const struct sim_script *sim_script_find(const char *name)

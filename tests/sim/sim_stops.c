@@ -26,6 +26,21 @@ static bool has_unhealed_replica(const struct sim *sim, const struct sim_cluster
     return has;
 }
 
+/* The managers may remove a chain's other members before one finds that it is damaged. */
+static bool has_damaged_chain(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    int whole = 0;
+    int damaged = 0;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        if (!sim_chain_is_whole_member(sim, node))
+            continue;
+        whole++;
+        damaged += node->dir.damaged || node->dir.base_damaged;
+    }
+    return whole > 0 && damaged == whole;
+}
+
 /* A chain may come to depend on an unhealed member: the managers may still log the removal of the
  * healed one. */
 static bool lacks_majority(const struct sim *sim, const struct sim_cluster_group *group)
@@ -122,6 +137,44 @@ static bool bring_disks_back(struct sim *sim, struct sim_cluster_group *group)
     return sim_wipe_undo(sim, group) || salvage(sim);
 }
 
+/* Returns the first slot that the replica knows to be chosen, and has lost; or 0. */
+static wire_slot first_lost_slot(const struct sim_directory *dir)
+{
+    if (dir->base_lost)
+        return dir->durable_cut;
+    for (wire_slot slot = dir->durable_cut + 1; slot <= dir->durable_chosen; slot++) {
+        struct smr_log_entry entry = {0};
+        enum wire_error error = dir->log.ops->read(dir->log.self, slot, &entry);
+        buf_unref(&entry.batch);
+        if (error == WIRE_DAMAGED)
+            return slot;
+    }
+    return 0;
+}
+
+static void check_beyond_repair(struct sim *sim, const struct sim_node *member)
+{
+    const struct sim_cluster_group *group = &sim->groups[member->group_index];
+    const wire_slot lost = first_lost_slot(&member->dir);
+    for (int i = 0; i < group->plan.seats && lost != 0; i++) {
+        const struct sim_node *peer = &sim->nodes[group->first_node + i];
+        if (peer->alive && first_lost_slot(&peer->dir) == 0 && peer->dir.durable_chosen >= lost)
+            sim_fail(sim, "%s does not fetch slot %" PRIu64 " from %s", member->name, lost,
+                     peer->name);
+    }
+}
+
+static bool salvage_chain(struct sim *sim, struct sim_cluster_group *group)
+{
+    if (sim_minority_heal(sim))
+        return true;
+    for (int i = 0; i < group->replica_count; i++) {
+        if (sim_chain_is_whole_member(sim, &sim->nodes[group->first_node + i]))
+            check_beyond_repair(sim, &sim->nodes[group->first_node + i]);
+    }
+    return salvage(sim);
+}
+
 static bool start_replicas(struct sim *sim, struct sim_cluster_group *group)
 {
     (void)group;
@@ -140,6 +193,7 @@ static const struct stop {
     size_t counter;
 } stops[] = {
     {has_lost_managers, TROUBLE_STOPPED, rebuild_managers, COUNTER(stops_for_managers)},
+    {has_damaged_chain, TROUBLE_CHAIN_DAMAGED, salvage_chain, COUNTER(stops_for_damage)},
     {lacks_majority, TROUBLE_STOPPED, bring_disks_back, COUNTER(stops_for_disks)},
     {awaits_version, NOTICE_FEATURES_WAIT, start_replicas, COUNTER(stops_for_upgrade)},
     {is_catching_up, TROUBLE_BEHIND, NULL, COUNTER(stops_for_transfer)},

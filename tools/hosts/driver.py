@@ -308,7 +308,7 @@ class Driver:
                 while not has_ended(watcher, FOLLOW_AGAIN_S):
                     view = self.survey.take()
                     stalls = [problem["text"] for problem in self.survey.picture.get("problems", [])
-                              if problem["problem"] in ("order_stalls", "stopped", "unseen")]
+                              if problem["problem"] in ("order_stalls", "stopped", "chain_damaged", "unseen")]
                     looks = looks + 1 if stalls else 0
                     if what == "managers" and time.monotonic() > began + PATIENCE_S:   # they have little to fetch
                         looks, stalls = STALLED_LOOKS, [view.problem or f"it has taken {PATIENCE_S:g} s"]

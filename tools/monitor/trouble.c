@@ -61,6 +61,18 @@ static bool is_explained(const struct subject *of)
     return false;
 }
 
+/* Returns true if an earlier check has found that no member of the group's chain can go on. Then no
+ * replica catches up, and starting the members does not help. */
+static bool is_chain_damaged(const struct subject *of)
+{
+    for (size_t i = 0; i < of->picture->trouble_count; i++) {
+        const struct picture_trouble *found = &of->picture->troubles[i];
+        if (found->group == of->group->id && found->kind == TROUBLE_CHAIN_DAMAGED)
+            return true;
+    }
+    return false;
+}
+
 /* --- what hides the cluster ---------------------------------------------------------------------
  */
 
@@ -123,6 +135,34 @@ static bool group_lost_chain(const struct subject *of, char text[PICTURE_REASON_
            say(text, "%s: no replica that is up has all acknowledged writes", of->name);
 }
 
+/* The keeper finds damage among the chosen slots, and a chain's forwarder beyond them. */
+static uint64_t damaged_slot(const struct picture_replica *replica)
+{
+    uint64_t chosen = picture_figure(replica, "acceptor.damaged_slot").value;
+    return chosen != 0 ? chosen : picture_figure(replica, "chain.damaged_slot").value;
+}
+
+static bool awaits_repair(const struct picture_replica *replica)
+{
+    return (damaged_slot(replica) != 0 || picture_figure(replica, "acceptor.stateless").value != 0) &&
+           picture_figure(replica, "fetch.bytes").value == 0;
+}
+
+/* A member that is down may be sound, so all that had every write must have said otherwise. */
+static bool group_has_damaged_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    uint64_t whole = 0;
+    uint64_t damaged = 0;
+    for (wire_replica r = 0; r < of->group->replica_count; r++) {
+        const struct picture_replica *replica = &of->group->replicas[r];
+        if (replica->ballot.round == of->group->leader_round)
+            whole |= picture_figure(replica, "chain.whole_members").value;
+        damaged |= (uint64_t)awaits_repair(replica) << r;
+    }
+    return whole != 0 && (whole & ~damaged) == 0 &&
+           say(text, "%s: each replica that had all acknowledged writes is damaged", of->name);
+}
+
 static bool managers_await_bootstrap(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return any_says(of->group, "acceptor.awaits_bootstrap") &&
@@ -181,7 +221,8 @@ static bool group_lacks_only_voter(const struct subject *of, char text[PICTURE_R
 
 static bool group_stopped(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    return of->group->majority_lost && say(text, "%s: majority lost", of->name);
+    return of->group->majority_lost && !is_chain_damaged(of) &&
+           say(text, "%s: majority lost", of->name);
 }
 
 /* The leader may be where nobody was asked. */
@@ -448,9 +489,8 @@ static bool replica_lost_state(const struct subject *of, char text[PICTURE_REASO
 
 static bool replica_is_damaged(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    struct picture_number slot = picture_figure(of->replica, "acceptor.damaged_slot");
-    return slot.value != 0 &&
-           say(text, "%s: slot %" PRIu64 " of its log is damaged", of->name, slot.value);
+    uint64_t slot = damaged_slot(of->replica);
+    return slot != 0 && say(text, "%s: slot %" PRIu64 " of its log is damaged", of->name, slot);
 }
 
 static bool replica_is_ahead_of_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -466,7 +506,7 @@ static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE
     bool is_slow =
         picture_text(of->replica, "slow.part", &part) && !span_equal(part, span_text("network"));
     return of->replica->in_chain && !of->replica->whole && of->replica->votes &&
-           evidence_disk_stall_us(of->replica) == 0 &&
+           evidence_disk_stall_us(of->replica) == 0 && !is_chain_damaged(of) &&
            say(text, "%s is %s its chain", of->name,
                is_slow ? "too slow to be in" : "catching up to rejoin");
 }
@@ -554,7 +594,8 @@ static bool replica_is_behind(const struct subject *of, char text[PICTURE_REASON
 {
     bool group_waits = of->group->takes_writes == PICTURE_UNPROVED ||
                        !(of->group->has_leader || of->group->has_unseen_leader);
-    if (of->replica->state == PICTURE_UP && group_waits && is_catching_up(of->replica))
+    if (of->replica->state == PICTURE_UP && group_waits && is_catching_up(of->replica) &&
+        !is_chain_damaged(of))
         return say(text, "%s is catching up, and its group may wait for that", of->name);
     return of->replica->state == PICTURE_UP && of->replica->is_current == PICTURE_UNPROVED &&
            of->group->takes_writes == PICTURE_PROVED && !is_explained(of) &&

@@ -30,6 +30,8 @@
     X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \
       "start the others of its group: they refill it; if they cannot, 'madkv-admin keep' one")     \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "salvage its disks, also replaced ones")  \
+    X(CHAIN_DAMAGED, "chain_damaged", false, group_has_damaged_chain,                              \
+      "if this stays while all its replicas run, salvage its disks or restore a backup")           \
     X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
       "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
@@ -75,9 +77,9 @@
     X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
       "start the others of its group; its log says what it waits for")                             \
     X(STATE_LOST, "state_lost", true, replica_lost_state,                                          \
-      "start the others of its group: it fetches their state")                                     \
+      "start the others of its group: it fetches their state; if none has one, salvage")           \
     X(DAMAGED, "damaged", true, replica_is_damaged,                                                \
-      "start the others of its group; then check its disk")                                        \
+      "check its disk; a peer that runs repairs the record, and if none has it, salvage")          \
     X(AHEAD, "ahead", true, replica_is_ahead_of_chain,                                             \
       "stop it, keep its directory for salvage, and start it on an empty one")                     \
     X(CATCHES_UP, "catches_up", true, replica_is_outside_chain,                                    \

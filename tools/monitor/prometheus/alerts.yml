@@ -90,7 +90,7 @@ groups:
           runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#disk_full"
 
       - alert: MadkvWritesRefused
-        expr: madkv_problem{problem=~"refuses_writes|chain_lost|no_write"} == 1
+        expr: madkv_problem{problem=~"refuses_writes|chain_lost|chain_damaged|no_write"} == 1
         for: 15s
         labels: {severity: page}
         annotations:
@@ -106,7 +106,7 @@ groups:
 
       # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
       - alert: MadkvProblem
-        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost|no_write|diverged|outvoted|stranded"} == 1
+        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost|chain_damaged|no_write|diverged|outvoted|stranded"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
