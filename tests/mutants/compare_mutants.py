@@ -21,6 +21,10 @@ COMPARE_MUTANTS = [
     ("history: a clone is overlooked", HISTORY, "return said->serial - self->seed >= history->answers;",
      "return false;", COPIES),
     ("history: lost slots are overlooked", HISTORY, "history->loaded.chosen < said->chosen", "false", COPIES),
+    *((f"history: old disk votes below its promise {when} an election of {protocol}", HISTORY,
+       "if (m->compare.nonce == self->self.birth.nonce && is_outdated(self, &m->compare))", "if (false)",
+       f"disk goes back {when} an election of {protocol}")
+      for when in ("after", "amid") for protocol in ("multipaxos", "raft")),
     ("history: witness is told what is not durable", HISTORY, "if (self->durable_puts == self->puts)", "if (true)",
      "unit-smr"),
     ("health: refused command counts as proof", HEALTH, "if (result->body.slot == 0)", "if (false)", UNIT),

@@ -27,6 +27,8 @@ PROFILES = {
     "damaged open slot": ["--fault", "damaged_open_slot"],
     "damaged chosen slot": ["--fault", "damaged_chosen_slot"],
     "damaged state of a chain": ["--fault", "damaged_state"],
+    **{f"disk goes back {when} an election of {protocol}": ["--fault", f"back_{when}_election", "--protocol", protocol]
+       for when in ("after", "amid") for protocol in ("multipaxos", "raft")},
     "expiry": ["--scenario", "expiry"],
     "new machines": ["--scenario", "new_machines"],
     "neighbours": focus("neighbour,replace,crash,crash_leader"),

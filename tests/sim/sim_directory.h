@@ -36,7 +36,7 @@ struct sim_directory {
     wire_slot saved;                       /* slot of the state in the base; nor this */
     wire_slot applied_at_wipe;             /* by its group, when it replaced a lost disk */
     struct wire_ballot spoken_promise;     /* highest ballot that it promised or accepted aloud */
-    struct wire_ballot spoken_first;       /* lowest one; none: it has not voted yet */
+    bool has_voted;                        /* aloud, since it was made or put back */
 };
 
 /* An empty one. */

@@ -9,6 +9,7 @@
 
 #define STEP_WITHIN (20 * WIRE_SECOND)
 #define WITNESSED_WITHIN (3 * WIRE_SECOND) /* peers have compared a replica with themselves */
+#define TEMPTED_FOR (600 * WIRE_MS)        /* a candidate waits twice as long for promises */
 
 /* Runs event by event until the condition holds. */
 #define AWAIT(sim, condition)                                                                      \
@@ -193,6 +194,88 @@ static bool damage_state(struct sim *sim)
     return await_salvage(sim);
 }
 
+/* --- a disk goes back behind its promise ------------------------------------------------------ */
+
+struct election {
+    struct sim_node *deposed;  /* the first leader, which has not heard of the election */
+    struct sim_node *elected;  /* the candidate */
+    struct sim_node *voter;    /* has just promised, and is about to say so */
+    struct sim_directory copy; /* of the voter's disk, from before the last writes */
+};
+
+static void make_proposers_patient(struct sim *sim)
+{
+    sim->weather.timing.step_down = STEP_WITHIN;
+    sim->weather.timing.ask = TEMPTED_FOR;
+}
+
+static bool has_promised(const struct sim_node *voter, const struct sim_node *candidate)
+{
+    return smr_keeper_promised(voter->roles.acceptor).replica == candidate->replica;
+}
+
+/* The leader has seen both followers go on from their copies when it is cut off. */
+static struct election begin_election(struct sim *sim)
+{
+    struct sim_node *leader = after_leader(sim, 0);
+    struct sim_node *followers[] = {after_leader(sim, 1), after_leader(sim, 2)};
+    struct sim_directory copies[] = {sim_copy_of(&followers[0]->dir),
+                                     sim_copy_of(&followers[1]->dir)};
+    write_by_new_client(sim);
+    sim_pass(sim, WITNESSED_WITHIN);
+    set_cut(sim, leader, followers[0], true);
+    set_cut(sim, leader, followers[1], true);
+    AWAIT(sim,
+          has_promised(followers[0], followers[1]) || has_promised(followers[1], followers[0]));
+    int voter = has_promised(followers[1], followers[0]);
+    sim_directory_free(&copies[1 - voter]);
+    return (struct election){leader, followers[1 - voter], followers[voter], copies[voter]};
+}
+
+/* The deposed leader tells the copy of its past, and then asks for its vote, which the copy must
+ * refuse. That leader's disk stalls, so the vote would choose nothing, and only the checks of
+ * promises can notice it. */
+static void tempt_copy(struct sim *sim, struct election *self)
+{
+    set_cut(sim, self->voter, self->elected, true);
+    sim_copy_start_on(sim, self->voter, &self->copy);
+    set_cut(sim, self->voter, self->deposed, false);
+    sim_pass(sim, TEMPTED_FOR / 2);
+    self->deposed->stalled_until = sim->now + 2 * TEMPTED_FOR;
+    if (!sim_node_leads(self->deposed))
+        sim_fail(sim, "%s has stepped down, which the scene must prevent", self->deposed->name);
+    sim_health_ask(sim);
+    sim_pass(sim, TEMPTED_FOR / 2);
+}
+
+static bool end_election(struct sim *sim)
+{
+    memset(sim->cut, 0, sizeof sim->cut);
+    sim_await_repair(sim, "the disk that went back in time");
+    sim_serve_new_client(sim);
+    return true;
+}
+
+static bool go_back_after_election(struct sim *sim)
+{
+    struct election election = begin_election(sim);
+    AWAIT(sim, sim_node_leads(election.elected));
+    tempt_copy(sim, &election);
+    return end_election(sim);
+}
+
+/* The network holds the promise back, so the candidate counts it only afterwards. */
+static bool go_back_amid_election(struct sim *sim)
+{
+    struct election election = begin_election(sim);
+    sim->clogged_until[election.voter->index][election.elected->index] =
+        sim->now + TEMPTED_FOR + 100 * WIRE_MS;
+    AWAIT(sim, election.voter->dir.spoken_promise.replica == election.elected->replica);
+    tempt_copy(sim, &election);
+    AWAIT(sim, sim_node_leads(election.elected));
+    return end_election(sim);
+}
+
 /* --- the table -------------------------------------------------------------------------------- */
 
 enum {
@@ -207,6 +290,8 @@ static const struct sim_script scripts[] = {
     {"damaged_open_slot", CHAINS, NULL, damage_open_slot},
     {"damaged_chosen_slot", CHAINS, NULL, damage_chosen_slot},
     {"damaged_state", CHAINS, keep_short_tail, damage_state},
+    {"back_after_election", ELECTED, make_proposers_patient, go_back_after_election},
+    {"back_amid_election", ELECTED, make_proposers_patient, go_back_amid_election},
 };
 
 const struct sim_script *sim_script_find(const char *name)

@@ -144,7 +144,8 @@ static uint64_t damaged_slot(const struct picture_replica *replica)
 
 static bool awaits_repair(const struct picture_replica *replica)
 {
-    return (damaged_slot(replica) != 0 || picture_figure(replica, "acceptor.stateless").value != 0) &&
+    return (damaged_slot(replica) != 0 ||
+            picture_figure(replica, "acceptor.stateless").value != 0) &&
            picture_figure(replica, "fetch.bytes").value == 0;
 }
 
