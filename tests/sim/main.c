@@ -52,7 +52,6 @@ static bool may_be_zero(const char *name)
         "losses_accepted",   /* a lone replica with managers goes on without its disk */
         "move_renewals",     /* a move of hash slots outlasts the source's hold */
         "stops_for_transfer", "stops_for_removal", "stops_for_sessions", "stops_for_upgrade", /* sim_stops.c */
-        "stops_for_damage",  /* likewise */
         "lost_disks_found",  /* likewise */
         "reads_overtaken",   /* a later leader's slots come before a read that was on its way */
     };

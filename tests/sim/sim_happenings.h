@@ -82,8 +82,7 @@ struct sim_happenings {
     X(damaged_states)                                                                              \
     X(crashed_half_reborn)                                                                         \
     X(stops_for_managers) /* known stops (sim_stops.c): all managers are lost, ... */              \
-    X(stops_for_damage)   /* ... each whole member of a chain is damaged, ... */                   \
-    X(stops_for_disks)    /* ... too many disks are lost, ... */                                   \
+    X(stops_for_disks)    /* ... too many disks are lost or damaged, ... */                        \
     X(stops_for_transfer) /* ... a needed replica catches up, ... */                               \
     X(stops_for_removal)  /* ... a write's partition was removed, ... */                           \
     X(stops_for_sessions) /* ... one client needs more sessions than a group keeps, ... */         \

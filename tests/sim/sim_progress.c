@@ -142,11 +142,13 @@ bool sim_serve_by_majority(struct sim *sim)
         return false;
     sim_minority_heal(sim);
     for (int i = 0; i < sim->group_count; i++) { /* no call may have needed a lost group */
-        if (!sim_group_is_lost(sim, &sim->groups[i]))
+        const struct sim_cluster_group *group = &sim->groups[i];
+        if (!sim_group_is_lost(sim, group) && !sim_stop_has_damaged_chain(sim, group))
             continue;
         sim_pass(sim, silence_max(sim));
-        if (sim_group_is_lost(sim, &sim->groups[i]) && sim_group_is_in_use(&sim->groups[i]) &&
-            !sim_stop_end(sim))
+        bool has_stopped =
+            sim_group_is_lost(sim, group) || sim_stop_names_damaged_chain(sim, group);
+        if (has_stopped && sim_group_is_in_use(group) && !sim_stop_end(sim))
             return false;
     }
     return true;

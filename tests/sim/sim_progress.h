@@ -32,6 +32,10 @@ bool sim_serve_by_majority(struct sim *sim);
 
 /* --- sim_stops.c ------------------------------------------------------------------------------ */
 
+/* Returns true if the disk of each whole member was damaged. A peer may have repaired it since. */
+bool sim_stop_has_damaged_chain(const struct sim *sim, const struct sim_cluster_group *group);
+/* Returns true if `status` says `chain_damaged` of the group. */
+bool sim_stop_names_damaged_chain(struct sim *sim, const struct sim_cluster_group *group);
 /* Calls do not succeed. Fails the life unless this is a known stop that `status` names, and then
  * takes the runbook's step. Returns false if that step is to salvage the cluster. */
 bool sim_stop_end(struct sim *sim);

@@ -150,10 +150,9 @@ static void damage_record(struct sim *sim, struct sim_node *node, wire_slot slot
 /* All replicas start. `status` must name the stop, and the operator salvages. */
 static bool await_salvage(struct sim *sim)
 {
-    const uint64_t stops = sim->happenings->stops_for_damage;
     for (int i = 0; i < sim->node_count; i++)
         switch_on(&sim->nodes[i]);
-    if (sim_serve_by_majority(sim) || sim->happenings->stops_for_damage == stops)
+    if (sim_serve_by_majority(sim) || !sim_stop_names_damaged_chain(sim, sim_group_newest(sim, 0)))
         sim_fail(sim, "the damaged chain does not stop for its damage");
     return false;
 }
@@ -233,8 +232,8 @@ static struct election begin_election(struct sim *sim)
 }
 
 /* The deposed leader tells the copy of its past, and then asks for its vote, which the copy must
- * refuse. That leader's disk stalls, so the vote would choose nothing, and only the checks of
- * promises can notice it. */
+ * refuse. That leader's disk stalls, so the vote would choose nothing yet, and the checks of
+ * promises are the first to notice it. */
 static void tempt_copy(struct sim *sim, struct election *self)
 {
     set_cut(sim, self->voter, self->elected, true);

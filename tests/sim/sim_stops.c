@@ -27,7 +27,7 @@ static bool has_unhealed_replica(const struct sim *sim, const struct sim_cluster
 }
 
 /* The managers may remove a chain's other members before one finds that it is damaged. */
-static bool has_damaged_chain(const struct sim *sim, const struct sim_cluster_group *group)
+bool sim_stop_has_damaged_chain(const struct sim *sim, const struct sim_cluster_group *group)
 {
     int whole = 0;
     int damaged = 0;
@@ -193,7 +193,7 @@ static const struct stop {
     size_t counter;
 } stops[] = {
     {has_lost_managers, TROUBLE_STOPPED, rebuild_managers, COUNTER(stops_for_managers)},
-    {has_damaged_chain, TROUBLE_CHAIN_DAMAGED, salvage_chain, COUNTER(stops_for_damage)},
+    {sim_stop_has_damaged_chain, TROUBLE_CHAIN_DAMAGED, salvage_chain, COUNTER(stops_for_disks)},
     {lacks_majority, TROUBLE_STOPPED, bring_disks_back, COUNTER(stops_for_disks)},
     {awaits_version, NOTICE_FEATURES_WAIT, start_replicas, COUNTER(stops_for_upgrade)},
     {is_catching_up, TROUBLE_BEHIND, NULL, COUNTER(stops_for_transfer)},
@@ -201,14 +201,22 @@ static const struct stop {
     {has_too_few_sessions, NO_PROBLEM, NULL, COUNTER(stops_for_sessions)},
 };
 
-static bool names(const struct picture_trouble *found, size_t count, const struct stop *stop,
+static bool names(const struct picture_trouble *found, size_t count, enum trouble_kind problem,
                   const struct sim_cluster_group *group)
 {
     for (size_t i = 0; i < count; i++) {
-        if (found[i].kind == stop->problem && found[i].group == group->group)
+        if (found[i].kind == problem && found[i].group == group->group)
             return true;
     }
-    return stop->problem == NO_PROBLEM;
+    return problem == NO_PROBLEM;
+}
+
+bool sim_stop_names_damaged_chain(struct sim *sim, const struct sim_cluster_group *group)
+{
+    struct picture *status = sim_health_picture(sim);
+    bool does = names(status->troubles, status->trouble_count, TROUBLE_CHAIN_DAMAGED, group);
+    picture_free(&status);
+    return does;
 }
 
 bool sim_stop_end(struct sim *sim)
@@ -218,8 +226,8 @@ bool sim_stop_end(struct sim *sim)
         for (int i = 0; i < sim->group_count; i++) {
             struct sim_cluster_group *group = &sim->groups[i];
             if (!stop->is_cause(sim, group) ||
-                !(names(status->troubles, status->trouble_count, stop, group) ||
-                  names(status->notices, status->notice_count, stop, group)))
+                !(names(status->troubles, status->trouble_count, stop->problem, group) ||
+                  names(status->notices, status->notice_count, stop->problem, group)))
                 continue;
             sim_note(sim, "---- ******** known stop %d of sim_stops.c", (int)(stop - stops) + 1);
             picture_free(&status);
