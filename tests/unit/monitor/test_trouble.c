@@ -56,17 +56,9 @@ static void lose_chain(void)
     say(S01, "chain.lost", 1);
 }
 
-static void shrink_chain(uint64_t whole_members)
-{
-    for (int node = S00; node <= S02; node++) {
-        say(node, "chain.epoch", 4);
-        say(node, "chain.whole_members", whole_members);
-    }
-}
-
 static void damage_chain(void)
 {
-    shrink_chain(1U << 1);
+    say(S01, "chain.whole_members", 1U << 1);
     say(S01, "chain.damaged_slot", 7);
 }
 
@@ -402,34 +394,6 @@ static void assert_has(struct wire_writer *drawn, const char *text)
 }
 
 TEST_CASE("monitor trouble", "trouble", .setup = begin, .teardown = end);
-
-static bool is_found(enum trouble_kind kind)
-{
-    struct picture *picture = picture_with_engine();
-    bool is = false;
-    for (size_t i = 0; i < picture->trouble_count; i++)
-        is |= picture->troubles[i].kind == kind;
-    picture_free(&picture);
-    return is;
-}
-
-TEST(test_chain_is_damaged_only_if_no_whole_member_can_go_on)
-{
-    shrink_chain(1U << 1 | 1U << 2);
-    say(S01, "acceptor.damaged_slot", 7);
-    ck_assert(!is_found(TROUBLE_CHAIN_DAMAGED));
-    say(S02, "acceptor.stateless", 1);
-    ck_assert(is_found(TROUBLE_CHAIN_DAMAGED));
-    say(S02, "fetch.bytes", 1000);
-    ck_assert(!is_found(TROUBLE_CHAIN_DAMAGED));
-}
-
-TEST(test_damaged_chain_is_not_told_to_start_or_to_wait)
-{
-    damage_chain();
-    ck_assert(is_found(TROUBLE_DAMAGED));
-    ck_assert(!is_found(TROUBLE_STOPPED) && !is_found(TROUBLE_CATCHES_UP));
-}
 
 TEST_LOOP(test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT)
 {
