@@ -22,6 +22,13 @@ PROFILES = {
     "raft": ["--protocol", "raft"],
     "quepaxa": ["--protocol", "quepaxa"],
     "figure 8": ["--protocol", "raft", "--fault", "figure_8"],
+    "abandoned fetch": ["--fault", "abandoned_fetch"],
+    "missed promises": ["--fault", "missed_promises"],
+    "damaged open slot": ["--fault", "damaged_open_slot"],
+    "damaged chosen slot": ["--fault", "damaged_chosen_slot"],
+    "damaged state of a chain": ["--fault", "damaged_state"],
+    **{f"disk goes back {when} an election of {protocol}": ["--fault", f"back_{when}_election", "--protocol", protocol]
+       for when in ("after", "amid") for protocol in ("multipaxos", "raft")},
     "expiry": ["--scenario", "expiry"],
     "new machines": ["--scenario", "new_machines"],
     "neighbours": focus("neighbour,replace,crash,crash_leader"),

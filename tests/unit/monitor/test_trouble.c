@@ -56,6 +56,12 @@ static void lose_chain(void)
     say(S01, "chain.lost", 1);
 }
 
+static void damage_chain(void)
+{
+    say(S01, "chain.whole_members", 1U << 1);
+    say(S01, "chain.damaged_slot", 7);
+}
+
 static void await_bootstrap(void)
 {
     for (int node = M0; node <= M2; node++) {
@@ -324,6 +330,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_DIVERGED] = diverge,
     [TROUBLE_ORDER_STALLS] = stall_move,
     [TROUBLE_CHAIN_LOST] = lose_chain,
+    [TROUBLE_CHAIN_DAMAGED] = damage_chain,
     [TROUBLE_AWAITS_BOOTSTRAP] = await_bootstrap,
     [TROUBLE_OLD_MANAGERS] = put_managers_back,
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
