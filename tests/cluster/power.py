@@ -7,7 +7,8 @@ The shim stops the program before each flush. A Disk then notes what a power cut
     disk.check(lambda directory, cut: ...)      # each directory is what one cut has left
 
 A cut between two flushes leaves nothing else than a cut just before the second can. Of what is not flushed, these
-parts last in turn: nothing; each change of a name alone; all names but no bytes; all names and the bytes of one file.
+parts last in turn: nothing; each change of a name alone; all such changes but one; all of them; and all of them with the
+bytes of one file.
 """
 
 import contextlib
@@ -182,7 +183,8 @@ class Disk:
         known, history = self.known(), self._disks.history(NODE)
         trees = {"nothing": history.tree(lambda _: False), "all names": history.tree(lambda _: True)}
         for number in history.unflushed:
-            trees[f"one change of a name, {number} from the end"] = history.tree(lambda other, own=number: other == own)
+            trees[f"change {number} from the end"] = history.tree(lambda other, own=number: other == own)
+            trees[f"all names but change {number} from the end"] = history.tree(lambda other, own=number: other != own)
         files = {file for tree in trees.values() for file in tree.values() if not entries.is_directory(file)}
         written = {file: self._content(history.paths[file]) for file in files}
         flushed = {file: self._flushed(written[file], history.log_of(file)) for file in files}

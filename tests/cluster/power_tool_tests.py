@@ -15,7 +15,7 @@ from access_tests import cluster_with_copy
 from harness import EXIT_OK, EXIT_STORAGE, run, service_flags
 from keys_tests import keys, make_keys
 from madkv_redis.engine import Engine
-from moment_tests import now_ms, stamp
+from moment_tests import Follower, now_ms, stamp
 from power import Disk, built, contents
 from lab import cluster as local
 from lab.checks import require, wait_until
@@ -97,18 +97,23 @@ def last_time(path):
     return done, max((span["to_ms"] for span in json.loads(done.stdout or "{}").get("times", ())), default=0)
 
 
-def test_follower_keeps_its_moments_while_it_begins_turns_and_prunes(place):
-    """The follower is done with a moment once `check` shows a later time. No cut may then lose it, or look like damage."""
+@pytest.mark.parametrize("is_new", [True, False], ids=["begins_and_prunes", "goes_on"])
+def test_follower_keeps_its_moments(place, is_new):
+    """The follower is done with a moment once `check` shows a later one. No cut may then lose it, or look like damage."""
     disk, kept = Disk(place), []
     path = disk.path("moments")
 
+    def find_later(client, since_ms):
+        client.call("PUT tick value")   # an idle follower makes no moment
+        return (found := last_time(path)[1]) > since_ms and found
+
     def write(client):
-        wait_until("restorable", lambda: "can be restored from" in disk.said())
-        while len(kept) < 2 or os.path.exists(f"{path}/00000001-log"):
+        wait_until("restorable", lambda: not is_new or "can be restored from" in disk.said())
+        while len(kept) < 2 or (is_new and os.path.exists(f"{path}/00000001-log")):
             client.call(f"PUT key{len(kept)} value")
             time_ms = now_ms()
             for _ in range(2):
-                time_ms = wait_until("later", lambda since=time_ms: (found := last_time(path)[1]) > since and found)
+                time_ms = wait_until("later", lambda since_ms=time_ms: find_later(client, since_ms))
             kept.append(f"key{len(kept)}")
         follower.terminate()
 
@@ -118,11 +123,15 @@ def test_follower_keeps_its_moments_while_it_begins_turns_and_prunes(place):
         found = pairs_in(f"{left}/moments", "--until", stamp(time_ms)) if time_ms else set()
         require(found >= cut.known, f"the last moment has {found}, expected {cut.known}")
     disk.known = lambda: set(kept)
-    with place.cluster(1, 1, 1) as cluster, cluster.client() as client, disk.running(
-            cluster.command("madkv-admin", "backup", "--follow", path, "--every", "200ms", "--keep_for", "1s")) as follower:
-        writer = threading.Thread(target=write, args=[client], daemon=True)
-        writer.start()
-        disk.wait(follower)
+    with place.cluster(1, 1, 1) as cluster, cluster.client() as client:
+        if not is_new:
+            with Follower(place, cluster) as earlier:
+                earlier.stop()
+            os.rename(earlier.path, path)
+        with disk.running(cluster.command("madkv-admin", "backup", "--follow", path, "--every", "200ms",
+                                          *(["--keep_for", "1s"] if is_new else []))) as follower:
+            threading.Thread(target=write, args=[client], daemon=True).start()
+            disk.wait(follower)
     require(follower.returncode == EXIT_OK, disk.said())
     disk.note_cuts("after the end")
     disk.check(judge)

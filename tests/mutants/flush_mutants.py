@@ -20,7 +20,7 @@ class Needless(str):
     """Why no power cut misses a flush."""
 
 
-REPLICA, KILLED, OLDEST = "power: each_flush[sorted]", "power: killed_first_start", "power: oldest_format"
+REPLICA, KILLED = "power: each_flush[sorted]", "power: killed_first_start"
 BACKUP, PRUNE, FOLLOWER = "power: backup_lasts", "power: pruning", "power: follower"
 DUMP, KEYS, EXPORT = "power: dump_salvage", "power: key_files", "power: export"
 
@@ -32,14 +32,15 @@ FLUSHES = {
         ("the removal of the list of sorted files", "power: wipe"), ("the removal of the sorted files", "power: wipe"),
         ("the name of a damaged state", "power: put_aside"), ("the removal of a damaged state", "power: remove_aside")],
     "actors/storage/base.c": [("the name of the state's directory", REPLICA)],
-    "actors/storage/convert.c": [("a converted log", OLDEST)],
+    "actors/storage/convert.c": [("a converted log", Needless("database_take_place flushes it before it gets its name"))],
     "actors/storage/database.c": [
-        ("a new data.mdb", REPLICA), ("the name of a new data.mdb", OLDEST),
+        ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "unit-compaction"),
         ("the name of a data.mdb that a dead process made", "store-lives"), ("a commit of LMDB", REPLICA)],
     "actors/storage/files/folder.c": [("a sorted file", REPLICA), ("the names of sorted files", REPLICA)],
     "actors/storage/journal.c": [
-        ("the journal's head", REPLICA), ("a new journal's zeros", REPLICA), ("the journal's name", REPLICA),
-        ("a commit in the journal", REPLICA)],
+        ("the journal's head", REPLICA),
+        ("a new journal's zeros", Needless("the flush of its head follows before any table names the journal")),
+        ("the journal's name", REPLICA), ("a commit in the journal", REPLICA)],
     "actors/storage/marks_file.c": [("the removal of the marks", "power: clear_marks")],
     "actors/storage/retired.c": [
         ("the order to retire a disk", "power: [order"), ("each move of a retired file", "power: [retire"),
@@ -52,11 +53,11 @@ FLUSHES = {
         ("the name of the export", EXPORT)],
     "tools/admin/backup/archive.c": [
         ("the removal of a manifest", PRUNE), ("the removal of a backup's files", PRUNE),
-        ("the mark of an unfinished backup", BACKUP), ("that mark's name", BACKUP), ("a backup's name", BACKUP),
+        ("the mark of an unfinished backup", BACKUP), ("that mark's name", PRUNE), ("a backup's name", BACKUP),
         ("a manifest", BACKUP), ("the names of a backup's files", BACKUP), ("a manifest's name", BACKUP),
         ("the removal of the mark", BACKUP), ("the file of a partition", BACKUP)],
     "tools/admin/cluster/rebuild.c": [("the name of the rebuilt managers' directory", DUMP)],
-    "tools/admin/follow/tape.c": [("the name of a follower's directory", FOLLOWER), ("the removal of a log", FOLLOWER)],
+    "tools/admin/follow/tape.c": [("the removal of a log", FOLLOWER)],
     "tools/admin/keys.c": [("the removal of a key", KEYS)],
     "tools/admin/replay/piece.c": [("the name of a follower's file", FOLLOWER), ("a follower's file", FOLLOWER)],
     "tools/course/launch": [("the first mark of a recipe's directory", "power: recipe")],

@@ -10,7 +10,6 @@
 
 #include "tools/admin/backup/archive.h"
 #include "tools/admin/follow/when.h"
-#include "wire/cli/flush.h"
 #include "wire/cli/say.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
@@ -54,11 +53,6 @@ static int found_directory(struct tape *self, uint64_t cluster)
     }
     if (directory != NULL)
         closedir(directory);
-    const int error = is_empty ? wire_flush_path(self->path) : 0;
-    if (error != 0) {
-        wire_say("'%s' cannot be flushed: %s", self->path, strerror(error));
-        return WIRE_EXIT_STORAGE;
-    }
     if (is_empty)
         return moments_write_head(self->path,
                                   &(struct moments_head){cluster, when_now_ms(), 0, {0}});
