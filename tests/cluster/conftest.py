@@ -4,7 +4,7 @@ Six tests run at a time. A correct product must pass under that load, so:
 
 - Assert the cause (a status counter, a log line, an order of events), not a time. Time limits only end a test that
   hangs. If the time itself is the claim, mark the test `alone`.
-- Give a test a row in tests/budget.txt if it costs over 5 processor seconds, or runs an older release than the newest.
+- Give a test a row in tests/budget.txt if it costs over 5 processor seconds, or runs a release that CI does not build.
 - Run a new test 20 times under load: `just test --named TEXT --repeat 20`. Nothing retries a test that fails.
 - tests/pytest.ini has all markers. `xfail` marks a known fault, and fails once the product is mended.
 - Check that a leader stays with `require_still_leads`, which allows for a disk or a process that the machine stalls.

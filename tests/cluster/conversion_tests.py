@@ -1,4 +1,4 @@
-"""The last release's replicas move their states into sorted files, while they serve and while they die."""
+"""Replicas up to release 0.5.0 move their states into sorted files, while they serve and while they die."""
 
 import os
 import random
@@ -27,7 +27,7 @@ RANDOM_KILLS = 20 if IS_NIGHTLY else 3
 def test_release_converts_under_load_and_loses_power_on_the_way(place: Place) -> None:
     """The replica is alone, so no peer can make up for what it loses."""
     disks, rng = bad_disks(place), random.Random(1)
-    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks, build=releases.programs(releases.NEWEST)) as cluster:
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks, build=releases.programs(FORMAT_11)) as cluster:
         cluster.build = None
         writer = Writer(cluster)
         writer.write(PAIRS)

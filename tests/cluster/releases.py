@@ -18,8 +18,10 @@ from lab.checks import SANITIZER_ENV, judged, require
 from lab.processes import running
 
 # The released commits, by their record format.
-ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11 = revisions.RELEASES
+ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12 = revisions.RELEASES
 NEWEST = revisions.NEWEST
+# CI builds these. Only the programs of format 11 show the conversion to sorted files, and the way back from before it.
+IN_CI = (FORMAT_11, NEWEST)
 BEFORE_UPGRADE_PAGE = FORMAT_11   # the release at which the steps of tools/docs/upgrading.md begin
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 
@@ -34,8 +36,8 @@ def since(release):
 def programs(release=FORMAT_3):
     """Returns the build directory of a release, or skips the test if git lacks its source. Only the newest release is
     optimized, since the tools that compare builds need that one, too."""
-    require(release == NEWEST or os.environ.get("MADKV_TIER", "3") == "3",
-            f"CI builds only the newest release, and this test needs {release}: give it tier 3 in tests/budget.txt")
+    require(release in IN_CI or os.environ.get("MADKV_TIER", "3") == "3",
+            f"CI builds only {' and '.join(IN_CI)}, and this test needs {release}: give it tier 3 in tests/budget.txt")
     with _skipping_without_history():
         return revisions.build_revision(release, revisions.OPTIMIZED if release == NEWEST else revisions.UNOPTIMIZED)
 

@@ -22,9 +22,17 @@ from lab.guests import python_module
 from lab.load import judged_load
 
 CALLS = 50   # after each restart
-NAMES = {releases.FORMAT_9: "0.3.0", releases.FORMAT_10: "0.4.0", releases.FORMAT_11: "0.5.0"}
+NAMES = {releases.FORMAT_9: "0.3.0", releases.FORMAT_10: "0.4.0", releases.FORMAT_11: "0.5.0",
+         releases.FORMAT_12: "0.6.0"}
 # The features that a partition can enable.
-FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff, releases.FORMAT_11: 0x3f7b5ff}
+FEATURES = {releases.FORMAT_9: 0x3b5ff, releases.FORMAT_10: 0x1f7b5ff, releases.FORMAT_11: 0x3f7b5ff,
+            releases.FORMAT_12: 0x7f7b5ff}
+
+
+def own_release() -> str:
+    own = re.search(r"\d+\.\d+\.\d+", run("madkv-server", ["--version"]).succeeded())
+    assert own is not None
+    return own[0]
 
 
 def replace(cluster: local.Cluster, name: str, build: str, compatible_with: str = "") -> None:
@@ -43,7 +51,9 @@ def wait_notices(cluster: local.Cluster, *expected: str) -> None:
 @pytest.mark.parametrize("protocol", local.PROTOCOLS)
 @pytest.mark.parametrize("release", NAMES)
 def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol: str) -> None:
-    """No call fails. The release then obeys a change of the clients, and restores a backup, that this version made."""
+    """No call fails. The release then obeys a change of the clients, and restores a backup, that this version made.
+    A node ignores the name of its own release, and then `status` has no notice."""
+    expected = () if NAMES[release] == own_release() else ("way_back_open",)
     released, keys, backup = releases.programs(release), make_keys(place), place.path("backup")
     with cluster_with_copy(place, keys, partitions=1, protocol=protocol, build=released) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
@@ -52,12 +62,12 @@ def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol
             cluster.build = this_build()
             for name in cluster.names:
                 replace(cluster, name, this_build(), NAMES[release])
-                notices = cluster.wait_for("showing notices", lambda status: status["notices"])
+                notices = cluster.wait_for("showing notices", lambda status: status["notices"] or not expected)
                 require("way_back_at_risk" not in str(notices), f"a node of the release is blamed: {notices}")
                 load.wait(CALLS)
             for name in cluster.names:
                 wait_features(cluster, name, figure(cluster, name, "api.features_known") & FEATURES[release])
-            wait_notices(cluster, "way_back_open")
+            wait_notices(cluster, *expected)
             order(cluster, "remove", keys, "reader")
             order(cluster, "add", keys, "shop", "read")
             once(flags, "put", "#fruit", "apple")   # the load scans no such key
@@ -114,9 +124,7 @@ def test_last_replica_without_the_setting_closes_the_way_back(place: Place) -> N
 
 def test_node_ignores_its_own_release(place: Place) -> None:
     """The next upgrade gives it to nodes that still run this version."""
-    own = re.search(r"\d+\.\d+\.\d+", run("madkv-server", ["--version"]).succeeded())
-    assert own is not None
-    with place.cluster(1, 1, 1, env={"MADKV_COMPATIBLE_WITH": own[0]}) as cluster:
+    with place.cluster(1, 1, 1, env={"MADKV_COMPATIBLE_WITH": own_release()}) as cluster:
         wait_features(cluster, "s0.0", ALL_FEATURES)
         wait_notices(cluster)
 
@@ -172,7 +180,8 @@ def test_release_restores_the_backups_of_a_cluster_that_cannot_go_back(place: Pl
             run("madkv-admin", [*flags, "restore", place.path(name)], build=released).succeeded()
             found = item_in(old)
             require(dump(old.manager_addrs) == pairs and found.version == item.version and found.life, found)
-            run("madkv-admin", [*flags, "backup", "--follow", place.path("follows")]).refused(EXIT_FAILED, "upgrade")
+            if release not in releases.since(releases.FORMAT_12):
+                run("madkv-admin", [*flags, "backup", "--follow", place.path("follows")]).refused(EXIT_FAILED, "upgrade")
 
 
 def test_nodes_that_can_go_back_to_0_2_0_follow_their_files_of_clients(place: Place) -> None:

@@ -19,11 +19,11 @@ from lab import cluster as local
 from lab.processes import execute, read, write
 from lab.story import show_progress
 
-RELEASES = ("d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade", "996026f", "8f2b7e6")   # the oldest first
+RELEASES = ("d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade", "996026f", "8f2b7e6", "7ad9697")   # the oldest first
 NEWEST = RELEASES[-1]
 # A build has those of these files that its revision has. meson makes the links to the library.
 PROGRAMS = ("madkv-server", "madkv-manager", "madkv-client", "libmadkv.so", "madkv-redis", "madkv-admin",
-            "madkv-monitor", "madkv-bench", "libmadkv_flushes.so")
+            "madkv-monitor", "madkv-bench", "madkv-http", "libmadkv_flushes.so")
 OPTIMIZED, UNOPTIMIZED = "rel", "unoptimized"   # the names of a revision's build directories
 OPTIONS = {OPTIMIZED: ("--werror", "--buildtype=release"),   # as in tools/build
            UNOPTIMIZED: ("-Doptimization=0",)}
