@@ -7,19 +7,22 @@ import sys
 import pytest
 
 import releases
-from harness import run_tool
+from harness import module_of, run_tool
 from lab import cluster as local, revisions
+from lab.processes import write
 
 sys.path.insert(0, os.path.join(local.ROOT, "tools", "costs"))
 # pylint: disable=wrong-import-position,wrong-import-order
 import callgrind
 import comparison
+import large_size
 import small_size
 from counts import Costs, Count
 
 LIMIT_S = 3600.0  # only ends a run that hangs
 EXIT_RISE = 3
 READS, SHOP = ("reads", Count.SERVER), ("shop", Count.RUNS)
+SIZES = {"small": ["reads", "shop"], "large": ["load"]}
 
 
 def costs(*words, status=0):
@@ -128,22 +131,33 @@ def test_report_has_ratios_reasons_and_the_functions_that_grew_most():
 
 def test_accepted_rises_are_read_as_editors_save_them():
     text = "\ufeff# a comment\r\n\r\nABC1234 | Reads | Server Instructions | 1.2 | a | b\r\n"
-    assert comparison.parse_accepted(text, "abc1234", ["reads"]) == {READS: comparison.Accepted(1.2, "a | b")}
+    assert comparison.parse_accepted(text, "abc1234", SIZES) == {READS: comparison.Accepted(1.2, "a | b")}
 
 
 def test_row_for_all_applications_gives_way_to_a_later_one():
-    text = "abc1234 | * | runs | 1.1 | all\nabc1234 | shop | runs | 2 | one"
-    assert comparison.parse_accepted(text, "abc1234", ["reads", "shop"]) == {
+    text = "abc1234 | small | runs | 1.1 | all\nabc1234 | shop | runs | 2 | one"
+    assert comparison.parse_accepted(text, "abc1234", SIZES) == {
         ("reads", Count.RUNS): comparison.Accepted(1.1, "all"), SHOP: comparison.Accepted(2, "one")}
+
+
+@pytest.mark.parametrize("size, own, other", [("small", small_size, large_size), ("large", large_size, small_size)],
+                         ids=["small", "large"])
+def test_accepted_rise_holds_only_at_its_size(place, size, own, other):
+    tool = module_of("tools/costs/run")
+    tool.ACCEPTED = write(place.path("accepted"), "".join(
+        f"{releases.NEWEST} | {name} | peak memory | 1.1 | why\n" for name in (size, next(iter(own.UNITS)))))
+    excused = {name for name, _ in tool.accepted_rises()}
+    assert excused == set(own.UNITS) and not excused & set(other.UNITS)
 
 
 @pytest.mark.parametrize("row, named", [
     ("0000000 | reads | runs | 1.2 | why", "a release empties"), ("abc1234 | read | runs | 1.2 | why", "'read'"),
     ("abc1234 | reads | run | 1.2 | why", "'run'"), ("abc1234 | reads | runs | 20 % | why", "'20 %'"),
-    ("abc1234 | reads | runs | 1.2 |", "reason"), ("reads runs", "reason")])
+    ("abc1234 | reads | runs | 1.2 |", "reason"), ("reads runs", "reason"),
+    ("abc1234 | * | runs | 1.2 | why", "small, large")])
 def test_wrong_accepted_rise_is_refused(row, named):
     with pytest.raises(ValueError, match=f"^2: given .*{named}"):
-        comparison.parse_accepted(f"# a comment\n{row}", "abc1234", ["reads"])
+        comparison.parse_accepted(f"# a comment\n{row}", "abc1234", SIZES)
 
 
 def test_profile_counts_each_instruction_once():

@@ -14,6 +14,7 @@ MEASUREMENTS = 3  # a rise counts only if so many measurements in a row show it
 FUNCTIONS_NAMED = 5
 
 Tables = tuple[Table, Table]  # of A and of B
+Sizes = Mapping[str, Collection[str]]  # the applications of each size; no two sizes share a name
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,28 +25,28 @@ class Accepted:
     reason: str
 
 
-def parse_row(line: str, release: str, applications: Collection[str]) -> dict[Cell, Accepted]:
+def parse_row(line: str, release: str, sizes: Sizes) -> dict[Cell, Accepted]:
+    meant = {**{each: [each] for names in sizes.values() for each in names}, **sizes}
     cells, counts = [cell.strip() for cell in line.split("|", 4)], {count.value.lower(): count for count in Count}
     since, name, count, ratio, reason = cells if len(cells) == 5 else [""] * 5
     for given, is_right, expected in (
-            (line, reason, "release | application | count | ratio | reason"),
+            (line, reason, "release | application or size | count | ratio | reason"),
             (since, since.lower() == release, f"{release}, the last release: a release empties this table"),
-            (name, name.lower() in (*applications, "*"), f"one of {', '.join(applications)}, or * for all"),
+            (name, name.lower() in meant, f"one of {', '.join(meant)}"),
             (count, count.lower() in counts, f"one of {', '.join(kind.value for kind in Count)}"),
             (ratio, re.fullmatch(r"[1-9][0-9]*(\.[0-9]+)?|inf", ratio), "a ratio such as 1.2, or inf")):
         if not is_right:
             raise ValueError(f"given {given!r}, expected {expected}")
-    return {(each, counts[count.lower()]): Accepted(float(ratio), reason)
-            for each in applications if name.lower() in (each, "*")}
+    return {(each, counts[count.lower()]): Accepted(float(ratio), reason) for each in meant[name.lower()]}
 
 
-def parse_accepted(text: str, release: str, applications: Collection[str]) -> dict[Cell, Accepted]:
+def parse_accepted(text: str, release: str, sizes: Sizes) -> dict[Cell, Accepted]:
     """Raises ValueError with a line's number and what is wrong with it."""
     rows = {}
     for number, line in enumerate(map(str.strip, text.removeprefix("\ufeff").splitlines()), 1):
         try:
             if line and not line.startswith("#"):
-                rows.update(parse_row(line, release, applications))
+                rows.update(parse_row(line, release, sizes))
         except ValueError as error:
             raise ValueError(f"{number}: {error}") from None
     return rows
