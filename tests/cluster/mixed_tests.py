@@ -91,7 +91,8 @@ def wait_back(cluster, away):
 @pytest.mark.parametrize("release", [releases.FORMAT_3, *releases.since(releases.FORMAT_10)])
 def test_snapshots_pass_between_versions(place, release):
     """From two released replicas to one of this version; then from two of this version to a released one.
-    The volume ends after each snapshot: on a busy machine a replica may be too slow to catch up with it."""
+    This version must catch up under the volume. A released receiver may be too slow for that on a busy machine, so the
+    volume ends once it has its snapshot."""
     with place.cluster(managers=1, server_args=SMALL, build=releases.programs(release)) as cluster:
         with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster, records=RECORDS, more=STEADY):
@@ -99,8 +100,7 @@ def test_snapshots_pass_between_versions(place, release):
                 wait_cut(cluster, ("s0.0", "s0.1"), LIMIT_S)
                 upgrade(cluster, "s0.2")
                 wait_back(cluster, "s0.2")
-            cluster.wait_healthy()
-            with volume(cluster, records=RECORDS, more=STEADY):
+                cluster.wait_healthy()
                 kill(cluster, "s0.1")
                 upgrade(cluster, "s0.0")
                 wait_cut(cluster, ("s0.0", "s0.2"), LIMIT_S)
