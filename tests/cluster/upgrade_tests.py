@@ -5,6 +5,7 @@ in the end. Until then no byte of the old file or of the state changes, whenever
 """
 
 import fcntl
+import json
 import os
 import re
 import shutil
@@ -14,10 +15,12 @@ import pytest
 
 import releases
 from access_tests import require_refused
+from backup_tests import admin, dump
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from keys_tests import call
+from moment_tests import Follower, stamp, state_at
 from nodes import come_back, die_at, flags_of, run_node, wait_sorted
-from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
+from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12
 from lab.checks import figure, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.processes import read
@@ -58,6 +61,14 @@ def require_index(cluster):
         require(figure(cluster, name, "state.expiry_index_bytes") > 0, f"{name} has no expiry index")
     wait_until("rid of the expired pairs",
                lambda: sum(figure(cluster, name, "kv.expiring_records") for name in cluster.servers) == LASTING_TTLS)
+
+
+def require_whole(cluster, made):
+    """A scan finds no key that was deleted, and the checksums of all sorted files are right."""
+    known = made.manifest["pairs"] | {key: told for key, told in made.manifest["unanswered"].items() if told}
+    keys = re.findall(r"^PUT (\S+)", dump(cluster.manager_addrs), re.M)
+    require(keys and all(map(known.get, keys)), f"deleted keys are among {keys}")
+    admin(cluster.manager_addrs, "verify")
 
 
 def wait_logged(cluster, words):
@@ -102,6 +113,12 @@ def wait_logged(cluster, words):
     test_released_chain_of_format_11_that_was_killed_under_load_is_served=("chain-3", FORMAT_11),
     test_released_cluster_that_used_each_feature_of_format_11_is_served=("indexed", FORMAT_11),
     test_released_partition_whose_only_voter_got_a_new_disk_is_served=("only-voter", FORMAT_11),
+    test_released_raft_replicas_of_format_12_that_were_killed_under_load_are_served=("raft-3", FORMAT_12),
+    test_released_chain_of_format_12_that_was_killed_under_load_is_served=("chain-3", FORMAT_12),
+    test_released_sorted_files_with_an_index_of_ttls_are_served=("indexed", FORMAT_12),
+    test_released_sorted_files_in_several_runs_are_served=("sorted", FORMAT_12),
+    test_conversion_to_sorted_files_that_a_release_began_is_finished=("converting", FORMAT_12),
+    test_snapshot_that_a_released_replica_of_format_12_began_to_fetch_is_continued=("snapshot", FORMAT_12),
 )
 @in_own_network
 def test_directories(place, name, release):
@@ -115,6 +132,8 @@ def test_directories(place, name, release):
             if name == "indexed":
                 require_index(cluster)
             made.require_pairs(cluster.client())
+            if release in releases.since(FORMAT_12):
+                require_whole(cluster, made)
             if "lives" in made.manifest["pairs"]:
                 require_life(cluster)
             if name in FEATURES:
@@ -146,6 +165,7 @@ def test_released_service_without_managers_is_served(place):
     test_backup_of_commit_744dade_is_restored=FORMAT_9,
     test_backup_of_commit_996026f_is_restored=FORMAT_10,
     test_backup_of_commit_8f2b7e6_is_restored=FORMAT_11,
+    test_backup_of_commit_7ad9697_is_restored=FORMAT_12,
 )
 def test_restore(place, release):
     """A backup of two partitions into one."""
@@ -179,6 +199,55 @@ def test_dump_of_a_released_version_is_loaded(place, release):
             stdin=read(place.path("dump"))).succeeded()
         made.require_pairs(cluster.client())
         require_life(cluster)
+
+
+# -- directories of moments
+
+def require_moments(place):
+    """The directory is sound, and has exactly the release's pairs at each noted time. Returns them by that time."""
+    moments = {int(time_ms): {key: releases.value_of(told) for key, told in pairs.items()}
+               for time_ms, pairs in json.loads(read(place.path("moments.json"))).items()}
+    require(len(moments) > 3, f"too few moments: {moments}")
+    run("madkv-admin", ["check", place.path("follows")]).succeeded()
+    for time_ms, expected in moments.items():
+        found = state_at(place.path("follows"), time_ms)[1]
+        require({key: pair[0] for key, pair in found.items()} == expected, f"at {time_ms} it has {found}")
+        require(all(len(pair) == 1 + (key == "lives") for key, pair in found.items()), f"other TTLs: {found}")
+    return moments
+
+
+@pytest.mark.parametrize("release", releases.since(FORMAT_12))
+def test_released_moments_are_restored(place, release):
+    """Each into a new cluster, whose key files still admit a client that was revoked after the first moments."""
+    releases.Directories("moments", release).unpack(place.directory)
+    os.environ.update(releases.keys_in(place.path("old")))
+    for time_ms, expected in require_moments(place).items():
+        with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+            admin(cluster.manager_addrs, "restore", place.path("follows"), "--until", stamp(time_ms))
+            found = dict(re.findall(r"^PUT (\S+) (\S+)", dump(cluster.manager_addrs), re.M))
+            require(found == expected, f"the restore of {time_ms} has {found}")
+            require_refused(cluster, "s0.0", place.path("old/keys/revoked.key"))
+
+
+@pytest.mark.parametrize("release", releases.since(FORMAT_12))
+@in_own_network
+def test_follower_goes_on_in_a_released_directory_of_moments(place, release):
+    """Its log continues the release's: the release's full backup alone leads to the newest moment."""
+    made = releases.Directories("moments", release)
+    made.unpack(place.directory)
+    with made.cluster(place.directory) as cluster:
+        follower = Follower(place, cluster)
+        released = follower.files("full")
+        with follower:
+            cluster.client().call("PUT later value")
+            follower.catch_up().stop()
+        pairs = dump(cluster.manager_addrs)
+        made.require_pairs(cluster.client())
+    for path in set(follower.files("full")) - set(released):
+        shutil.rmtree(path)
+    found = run("madkv-admin", ["dump", "--backup", follower.path]).succeeded()
+    require(found.splitlines()[:-1] == pairs.splitlines()[:-1], f"the newest moment has {found}")
+    require_moments(place)
 
 
 # -- deaths in the middle
