@@ -1,6 +1,6 @@
-"""A release's own tests of the library, the Python package and the command line pass with this tree's build.
+"""A release's own tests of the library, the Python package, the command line, moments and HTTP pass with this tree.
 
-The release is the newest one, or the commit that MADKV_RELEASE names, from 744dade on.
+Except for HTTP, the release is the newest one, or the commit that MADKV_RELEASE names, from 744dade on.
 """
 
 import os
@@ -8,13 +8,16 @@ import re
 import shutil
 import sys
 
+import pytest
+
 import releases
 from lab import cluster as local, revisions
 from lab.checks import require
-from lab.processes import execute, write
+from lab.processes import execute, read, write
 
 RELEASE = os.environ.get("MADKV_RELEASE") or releases.NEWEST
-MODULES = "bytes calls client command dump function library lock mirror python python_crowd range shell watch".split()
+MODULES = """bytes calls client command dump function library lock mirror moment python python_crowd range shell
+    watch""".split()
 C_FILES = "client/library_test client/fork_test client/program_test client/fake client/world support/test".split()
 # The released tests that may fail, and why.
 MAY_DIFFER = {
@@ -38,20 +41,44 @@ if RELEASE == releases.FORMAT_9:
     }
 
 
-def test_released_tests_of_python_and_the_command_line_pass(place):
-    """Those that run still older releases skip themselves, since the unpacked tree has no history."""
-    releases.unpack_source(RELEASE, tree := place.path("tree"))
+def released_tree(place, release):
+    """Returns the release's source, with this tree's build and Python package."""
+    releases.unpack_source(release, tree := place.path("tree"))
     shutil.rmtree(f"{tree}/client/madkv")
     shutil.copytree(f"{local.ROOT}/client/madkv", f"{tree}/client/madkv")
     os.mkdir(f"{tree}/.build")
     os.symlink(local.build_directory(), f"{tree}/.build/rel")
     write(f"{tree}/tools/build", "#!/bin/sh\n")
-    files = filter(os.path.exists, (f"{tree}/tests/cluster/{name}_tests.py" for name in MODULES))
+    return tree
+
+
+def require_pass(tree, names, count_min):
+    """Runs the tests of these files. Those that run still older releases skip themselves: the tree has no history."""
+    files = filter(os.path.exists, (f"{tree}/tests/cluster/{name}_tests.py" for name in names))
     done = execute([sys.executable, f"{tree}/tests/run", "-n2", "-k", f"not ({' or '.join(MAY_DIFFER)})", *files],
-                   joined=True, env={**SETTINGS, "MADKV_BUILD": "rel", "MADKV_NIGHTLY": "", "GIT_DIR": f"{tree}/.git"})
+                   joined=True, env={**SETTINGS, "MADKV_BUILD": "rel", "MADKV_NIGHTLY": "", "PYTEST_ADDOPTS": "",
+                                     "GIT_DIR": f"{tree}/.git"})
     print(done.stdout)
     passed = re.search(r"^(\d+) passed, 0 failed", done.stdout, re.MULTILINE)
-    require(done.status == 0 and passed and int(passed[1]) > 50, "a released test failed, or too few ran")
+    require(done.status == 0 and passed and int(passed[1]) > count_min, "a released test failed, or too few ran")
+
+
+def test_released_tests_of_python_and_the_command_line_pass(place):
+    require_pass(released_tree(place, RELEASE), MODULES, 50)
+
+
+@pytest.mark.parametrize("front_end", ["new", "released"])
+@pytest.mark.parametrize("release", releases.since(releases.FORMAT_12))
+def test_released_tests_of_http_pass(place, release, front_end):
+    """The servers are of this tree. Each madkv-http must reply as its own OpenAPI file says."""
+    tree = released_tree(place, release)
+    if front_end == "new":
+        shutil.copy(f"{local.ROOT}/client/http/openapi.yaml", f"{tree}/client/http")
+    else:
+        path, call = f"{tree}/tests/cluster/madkv_http/web.py", 'local.program_path("madkv-http")'
+        require(call in read(path), f"the release's tests start madkv-http without {call}")
+        write(path, read(path).replace(call, repr(local.program_path("madkv-http", releases.programs(release)))))
+    require_pass(tree, ["madkv_http/call", "madkv_http/guard", "madkv_http/stream"], 12)
 
 
 def test_released_tests_of_the_c_library_pass(place):
