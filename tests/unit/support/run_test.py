@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-COPIED = ("tests/unit/run", "tests/unit/support/test.c", "tests/unit/support/test.h")
+COPIED = ("tools/build", "tests/unit/run", "tests/unit/support/test.c", "tests/unit/support/test.h")
 HEAD = '#include "tests/unit/support/test.h"\n'
 WRITTEN = {
     "meson.build": """project('small', 'c')
@@ -33,12 +33,11 @@ class RunTest(unittest.TestCase):
     def setUpClass(cls):
         cls.tree = pathlib.Path(tempfile.mkdtemp(prefix="madkv-unit-run-")).resolve()
         cls.addClassCleanup(shutil.rmtree, cls.tree)
-        (cls.tree / "tests/unit/support").mkdir(parents=True)
         for name in COPIED:
+            (cls.tree / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(TOP / name, cls.tree / name)
         for name, text in WRITTEN.items():
             (cls.tree / name).write_text(text, encoding="ascii")
-        subprocess.run(["meson", "setup", ".build/rel"], cwd=cls.tree, stdout=subprocess.DEVNULL, check=True)
 
     def expect(self, words, status, *parts):
         done = subprocess.run([self.tree / "tests/unit/run", *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -47,7 +46,8 @@ class RunTest(unittest.TestCase):
         for part in parts:
             self.assertIn(part, done.stdout)
 
-    def test_only_the_named_test_runs(self):
+    def test_only_the_named_test_runs_also_in_a_fresh_clone(self):
+        shutil.rmtree(self.tree / ".build", ignore_errors=True)
         self.expect(["Apple-Is"], 0, "Checks: 1,", "all passed")
 
     def test_suite_file_and_program_run_all_their_tests(self):
