@@ -45,6 +45,12 @@ class TestFault:
     def test_mended(self): pass
     def test_dies(self): os.kill(os.getpid(), 9)
 """
+SEEDED = """import os, pytest
+def test_broken(): assert False
+def test_repeated(): os.system("echo nightly=$MADKV_NIGHTLY,seed=$MADKV_SEED >>order")
+@pytest.mark.stage("seeds")
+def test_fresh(): os.system("echo search >>order")
+"""
 
 
 @pytest.fixture(name="run")
@@ -162,6 +168,44 @@ def test_long_run_leaves_out_fresh_seeds(run, tmp_path):
     (tmp_path / "tests" / "new_tests.py").write_text("import pytest\n@pytest.mark.stage('seeds')\ndef test_fresh(): 0")
     run("--only= --nightly -k fresh", 1, "0 passed, 1 failed", "no test was selected")
     run("--only=seeds", 0, "1 passed, 0 failed")
+
+
+@pytest.fixture(name="nightly")
+def small_nightly(run, tmp_path):
+    """Gives a function that runs .ci/nightly in the small tree. Its tests and tools/deps write to the file `order`."""
+    del run
+    (tmp_path / ".ci").mkdir()
+    for path in (".ci/nightly", "tools/bootstrap"):
+        shutil.copy(os.path.join(local.ROOT, path), tmp_path / path)
+    (tmp_path / "tools" / "deps").write_text('#!/bin/sh\necho "deps-$*" >>order\n')
+    (tmp_path / "tools" / "deps").chmod(0o755)
+    (tmp_path / "tests" / "planted_tests.py").write_text(SEEDED)
+    return lambda *words: execute([str(tmp_path / ".ci" / "nightly"), *words], env={"PYTEST_ADDOPTS": ""})
+
+
+def test_nightly_goes_on_after_a_failed_part_and_tells_how_to_repeat_it(nightly, tmp_path):
+    *_, advice, last = nightly().ended_with(1).splitlines()
+    seed = re.fullmatch(r"To repeat the failed parts: .ci/nightly --seed (\d+) one", advice)[1]
+    order = (tmp_path / "order").read_text().split()
+    assert last == "2 passed, 1 failed" and order[0] == "deps-test"
+    assert order.index(f"nightly=1,seed={seed}") < order.index("search")
+    assert nightly("other", "--seed", "7").succeeded().endswith("\n1 passed, 0 failed\n")
+    assert (tmp_path / "order").read_text().endswith("nightly=1,seed=7\n")
+
+
+def test_nightly_counts_a_part_that_dies_and_draws_a_new_seed_each_time(nightly, tmp_path):
+    (tmp_path / "tests" / "run").write_text("#!/bin/sh\nexit 3\n")
+    first, second = (nightly("one", "other").ended_with(1) for _ in range(2))
+    assert first.endswith(" one other\n0 passed, 2 failed\n") and first != second
+
+
+def test_nightly_explains_itself_before_it_installs_anything(nightly, tmp_path):
+    assert "Parts: one other seeds" in nightly("--help").succeeded()
+    for words in (["one", "third"], [""], ["one other"], ["--fast"]):
+        nightly(*words).refused(2, f"given '{words[-1]}'", "one other seeds")
+    for words in (["--seed"], ["--seed", "0"], ["--seed", "one"]):
+        nightly(*words).refused(2, "expected a number")
+    assert not (tmp_path / "order").exists()
 
 
 def test_lists_of_markers_name_only_what_exists():

@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 import releases
-from harness import EXIT_FAILED, EXIT_OK, IS_NIGHTLY, in_own_network, run
+from harness import EXIT_FAILED, EXIT_OK, IS_NIGHTLY, SEED, in_own_network, run
 from keys_tests import keys, put
 from machines import Machines, built_tree
 from lab.checks import Place, require, wait_until
@@ -158,7 +158,7 @@ class Team:
             require(done == [right != "", "write" in right, right == "write"], f"{name} has '{right}', and did {done}")
 
 
-@pytest.mark.parametrize("seed", range(1, 13 if IS_NIGHTLY else 2))
+@pytest.mark.parametrize("seed", range(SEED, SEED + (12 if IS_NIGHTLY else 1)))
 @in_own_network
 def test_cluster_admits_what_the_named_changes_imply(place: Place, seed: int) -> None:
     with Machines(place, "a") as machines:

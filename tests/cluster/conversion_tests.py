@@ -10,7 +10,7 @@ import releases
 from backup_tests import admin, dump
 from checkpoint_tests import SMALL
 from disk_tests import LARGE_DISK, on_small_disks, resize_disk
-from harness import IS_NIGHTLY, in_own_network, run
+from harness import IS_NIGHTLY, SEED, in_own_network, run
 from nodes import IN_LMDB, come_back, die_at, is_sorted, lose_disk, sorted_files, upgrade, wait_end, wait_sorted
 from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
 from repair_tests import KEY, VALUE, damage
@@ -26,7 +26,7 @@ RANDOM_KILLS = 20 if IS_NIGHTLY else 3
 
 def test_release_converts_under_load_and_loses_power_on_the_way(place: Place) -> None:
     """The replica is alone, so no peer can make up for what it loses."""
-    disks, rng = bad_disks(place), random.Random(1)
+    disks, rng = bad_disks(place), random.Random(SEED)
     with place.cluster(1, 1, 1, server_args=SMALL, disks=disks, build=releases.programs(FORMAT_11)) as cluster:
         cluster.build = None
         writer = Writer(cluster)

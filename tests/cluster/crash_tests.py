@@ -11,7 +11,7 @@ import time
 import pytest
 
 from checkpoint_tests import RECORDS, SMALL, STEADY, volume
-from harness import EXIT_USAGE, IS_NIGHTLY, nobody, run, say
+from harness import EXIT_USAGE, IS_NIGHTLY, SEED, nobody, run, say
 from nodes import come_back, flags_of, wait_end, wipe
 from lab import cluster as local
 from lab.checks import Failure, figure, followers, kill, require, wait_level, wait_until
@@ -87,7 +87,7 @@ def test_death_at_every_place_loses_no_answered_write(place):
     chosen = [name for name in places()
               if kind_of(name) not in VOLUME_PLACES + SNAPSHOT_PLACES + OTHER_PLACES + OLDER_PLACES]
     require(len(chosen) >= 6, f"only {chosen}")
-    walk(place, chosen, random.Random(3))
+    walk(place, chosen, random.Random(SEED + 2))
     say(f"died at {', '.join(chosen)}")
 
 

@@ -42,6 +42,7 @@ END_TIMEOUT_S = 30.0    # for a program that has to end by itself
 TOOL_TIMEOUT_S = 300.0  # for a program of tools/ that starts clusters or loads one
 
 IS_NIGHTLY = os.environ.get("MADKV_NIGHTLY") == "1"   # tests/run --nightly: all sizes and protocols
+SEED = int(os.environ.get("MADKV_SEED") or 1)         # .ci/nightly draws a fresh one
 
 # How a program ends that has a bug, whatever the test is about.
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}

@@ -6,7 +6,7 @@ import random
 import struct
 import time
 
-from harness import say
+from harness import SEED, say
 from lab import cluster as local, zmtp
 from lab.checks import require, require_still_leads, stalls_noted, wait_level, wait_until
 from lab.load import judged_load
@@ -99,7 +99,7 @@ def under_attack(place):
 
 def test_garbage_on_every_port_disturbs_nothing(place):
     """Bytes that are no ZMTP, and handshakes that stop being one half-way."""
-    source = random.Random(1)
+    source = random.Random(SEED)
 
     def garbage(_node, _to_clients, address):
         for size in (1, 64, 100_000):
@@ -148,7 +148,7 @@ def test_oversized_frames_on_every_port_cut_their_sender(place):
 
 def test_malformed_messages_on_every_port_are_counted(place):
     """Frames that pass ZeroMQ and are no messages, in great number."""
-    source = random.Random(2)
+    source = random.Random(SEED + 1)
     status = zmtp.head("STATUS_ASK", {"tag": 1})
 
     def bad_messages(node, to_clients, address):

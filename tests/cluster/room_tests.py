@@ -17,7 +17,7 @@ import pytest
 from backup_tests import admin
 from checkpoint_tests import SMALL
 from disk_tests import on_small_disks
-from harness import IS_NIGHTLY, say
+from harness import IS_NIGHTLY, SEED, say
 from nodes import IN_LMDB
 from space_tests import bad_disks, take_all_space
 from lab import cluster as local
@@ -35,7 +35,7 @@ CHECK_KEYS, CHECK_BYTES = 64, 1000000
 
 
 def seeds():
-    first, last = os.environ.get("MADKV_ROOM_SEEDS", "1-24" if IS_NIGHTLY else "3-4").split("-")
+    first, last = os.environ.get("MADKV_ROOM_SEEDS", f"{SEED}-{SEED + 23}" if IS_NIGHTLY else "3-4").split("-")
     return range(int(first), int(last) + 1)
 
 

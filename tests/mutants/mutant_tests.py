@@ -1,6 +1,6 @@
 """One test for each mutant. tests/mutants/run does the work, and passes its flags in MADKV_MUTANTS.
 
-Without that variable the simulator begins at seed 1, so that the long run gives the same verdict each time.
+Without that variable the simulator begins at MADKV_SEED or at 1, so that a run can be repeated.
 """
 
 import os
@@ -8,10 +8,10 @@ import shlex
 
 import pytest
 
-from harness import module_of
+from harness import SEED, module_of
 
 workshop = module_of("tests/mutants/run")
-GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", "--seed 1")))
+GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", f"--seed {SEED}")))
 KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)})
 
 pytestmark = pytest.mark.stage("mutants")

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from build_tests import need_fuzzers
-from harness import IS_NIGHTLY, need_build
+from harness import IS_NIGHTLY, SEED, need_build
 from lab import cluster as local
 from lab.processes import read
 
@@ -56,7 +56,8 @@ def meson_test(directory, *arguments):
 
 @pytest.mark.parametrize("name", release_tests())
 def test_release_build(name):
-    meson_test(local.build_directory("rel"), name)
+    os.environ.setdefault("MADKV_SORTED_SEED", str(SEED - 1))  # tests/unit/sorted adds it to its own seeds
+    meson_test(local.build_directory("rel"), name, *([f"--test-args=--seed {SEED}"] if name == "simulator" else []))
 
 
 @pytest.mark.parametrize("kind", [pytest.param(kind, marks=pytest.mark.stage(kind)) for kind in OTHER_BUILDS])
@@ -72,4 +73,4 @@ def test_other_build(kind):
 @pytest.mark.stage("fuzz")
 def test_fuzzers():
     need_fuzzers()
-    meson_test(local.build_directory("clang"), NO_NIGHTLY_SUITE, "--suite=fuzz")
+    meson_test(local.build_directory("clang"), NO_NIGHTLY_SUITE, "--suite=fuzz", f"--test-args=-seed={SEED}")

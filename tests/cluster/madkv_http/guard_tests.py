@@ -5,7 +5,7 @@ import json
 import random
 import socket
 
-from harness import EXIT_USAGE, in_own_network, nobody, run
+from harness import EXIT_USAGE, SEED, in_own_network, nobody, run
 from madkv_http.web import ANSWER_TIMEOUT_S, Web, served
 from lab.checks import require, wait_until
 from lab.processes import read, write
@@ -113,7 +113,7 @@ def test_http_names_what_is_wrong_with_a_request(place):
 
 def test_http_survives_mutated_requests(place):
     """Each gets JSON and a status that blames the request, or succeeds."""
-    chance = random.Random(1)
+    chance = random.Random(SEED)
     odd = [None, True, -1, 2 ** 63, 0.5, "", "k", "\0", "aw==", "7", "put", "é" * 300, [], {}, [{}]]
     fields = "op key key_base64 value value_base64 version exists by ttl_ms".split()
     with served(place) as front:

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, Skip, nobody, run, service
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, SEED, Skip, nobody, run, service
 from madkv_redis import HERE
 from madkv_redis.resp import Said, Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
@@ -93,8 +93,8 @@ DEL a
 
 
 def choose_seed():
-    """For random commands. Only a nightly run tries new ones."""
-    return random.randrange(1 << 32) if IS_NIGHTLY else 1
+    """For random commands. The long run draws a new one, unless it was given one."""
+    return random.randrange(1 << 32) if IS_NIGHTLY and "MADKV_SEED" not in os.environ else SEED
 
 
 @contextlib.contextmanager
