@@ -181,7 +181,8 @@ def test_release_restores_the_backups_of_a_cluster_that_cannot_go_back(place: Pl
             found = item_in(old)
             require(dump(old.manager_addrs) == pairs and found.version == item.version and found.life, found)
             if release not in releases.since(releases.FORMAT_12):
-                run("madkv-admin", [*flags, "backup", "--follow", place.path("follows")]).refused(EXIT_FAILED, "upgrade")
+                run("madkv-admin", [*flags, "backup", "--follow", place.path("follows")]).refused(
+                    EXIT_FAILED, "upgrade")
 
 
 def test_nodes_that_can_go_back_to_0_2_0_follow_their_files_of_clients(place: Place) -> None:

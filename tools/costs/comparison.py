@@ -26,7 +26,8 @@ class Accepted:
 
 
 def parse_row(line: str, release: str, sizes: Sizes) -> dict[Cell, Accepted]:
-    meant = {**{each: [each] for names in sizes.values() for each in names}, **sizes}
+    meant = {each: [each] for names in sizes.values() for each in names}
+    meant |= {size: list(names) for size, names in sizes.items()}
     cells, counts = [cell.strip() for cell in line.split("|", 4)], {count.value.lower(): count for count in Count}
     since, name, count, ratio, reason = cells if len(cells) == 5 else [""] * 5
     for given, is_right, expected in (
