@@ -9,10 +9,11 @@ import re
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "budget.txt")
 BUILD = "tools/build rel"  # the row of the full release build, which defines the speed of the table's machine
 # In processor seconds. Two cores give about 110 a minute, since some tests leave them idle.
-FIRST_TIER_MAX = 575
-CI_MAX = 4510
+FIRST_TIER_MAX = 605
+CI_MAX = 5500
 PART_MAX = 3300
 CHEAP_MAX = 5  # of a test that shares the row of its file or folder
+RULE = "shrink a test or share a build, but move no test of a promise out of CI"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,7 +67,7 @@ def sums():
 
 
 def excesses():
-    return [f"the allowances of {group} add up to {total}; expected at most {limit}: shrink or move a test"
+    return [f"the allowances of {group} add up to {total}; expected at most {limit}: {RULE}"
             for group, total, limit in sums() if total > limit]
 
 

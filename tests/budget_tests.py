@@ -1,13 +1,14 @@
 """budget.txt keeps its limits, and budget.py reads it rightly."""
 
 import os
+import re
 
 import pytest
 
 import budget
 import releases
 from harness import need_build
-from lab import cluster as local
+from lab import cluster as local, revisions
 from lab.checks import Failure
 from lab.processes import execute
 
@@ -19,7 +20,33 @@ SMALL = """[one]
 3   -  40 tests/a.py::test_soak[raft]
 """
 
+# Tests that the newest release ran only in the long run, and that must stay in CI. A release empties this set.
+RETURNED = {
+    "tests/cluster/backup_tests.py::test_salvage_saves_what_one_of_three_replicas_has",
+    "tests/cluster/disk_tests.py::test_stalled_disk_of_the_leader_moves_the_leadership",
+    "tests/cluster/madkv_redis/redis_partition_tests.py::test_redis_clients_on_both_sides_of_a_cut_get_no_wrong_answer",
+    "tests/cluster/runs_tests.py::test_runs_survive_power_loss_and_are_read_by_every_tool[sorted]",
+    "tests/unit/meson_tests.py::test_release_build[deal-model]"}
+# Tests of the newest release's CI that may be gone from it, by a part of their name. Each has the test that now keeps
+# its promise, or the reason why it kept none. A release empties this table.
+MAY_LEAVE: dict[str, str] = {}
+
 pytestmark = pytest.mark.stage("style")
+
+
+def collected(tree, *flags):
+    listed = execute([os.path.join(tree, "tests", "run"), *flags, "--collect-only", "-q", "--assert=plain"],
+                     env={"PYTEST_ADDOPTS": "", "MADKV_NIGHTLY": "", "MADKV_SEED": "1", "MADKV_BUILD": "rel"})
+    return {name for name in listed.succeeded().splitlines() if "::" in name}
+
+
+def left_ci(before, now):
+    """Returns the tests that have tier 3 now, or whose function CI no longer runs in any file."""
+    def function_of(name):
+        return re.search(r"::(\w+)(\[|$)", name)[1]
+    functions = set(map(function_of, now))
+    return sorted(name for name in before - now if not any(part in name for part in MAY_LEAVE)
+                  and (budget.row_of(name).tier == "3" or function_of(name) not in functions))
 
 
 def test_allowances_stay_within_the_limits():
@@ -31,15 +58,31 @@ def test_allowances_stay_within_the_limits():
 def test_each_row_has_a_test():
     """Otherwise a renamed test would change its tier without a word."""
     need_build("rel", ["build.ninja"])
-    listed = execute([os.path.join(local.ROOT, "tests", "run"), "--nightly", "--collect-only", "-q", "--assert=plain"],
-                     env={"PYTEST_ADDOPTS": ""}).succeeded()
-    used = {budget.row_of(name).prefix for name in listed.splitlines() if "::" in name}
+    used = {budget.row_of(name).prefix for name in collected(local.ROOT, "--nightly")}
     assert not budget.rows().keys() - used - {budget.BUILD}
+
+
+@pytest.mark.stage("cluster")  # it needs the release's build, which lists the unit tests
+def test_no_test_has_left_ci():
+    before = collected(revisions.source_of(releases.programs(releases.NEWEST)))
+    assert len(before) > 500
+    left = left_ci(before | RETURNED, collected(local.ROOT))
+    assert not left, f"{budget.RULE}; name a renamed or needless test in MAY_LEAVE of tests/budget_tests.py"
+
+
+def test_moved_and_removed_tests_are_noticed(monkeypatch):
+    monkeypatch.setattr(budget, "rows", lambda: budget.parse(SMALL))
+    now = {"tests/a.py::test_soak[chain]", "tests/b.py::test_in_another_file"}
+    gone = ["tests/a.py::Page::test_removed", "tests/a.py::test_soak[raft]"]
+    before = {"tests/a.py::test_soak[chain]", "tests/a.py::test_in_another_file", *gone}
+    assert left_ci(before, now) == gone
+    monkeypatch.setitem(MAY_LEAVE, "test_removed", "a reason")
+    assert left_ci(before, now) == gone[1:]
 
 
 def test_ci_refuses_to_build_an_older_release():
     with pytest.raises(Failure, match="give it tier 3"):
-        releases.programs(releases.ALL[-2])
+        releases.programs(releases.FORMAT_10)
 
 
 @pytest.mark.parametrize("line, group, room", [("1 {} 1 tests/b", "the first tier", budget.FIRST_TIER_MAX - 300),
