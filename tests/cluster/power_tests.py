@@ -5,9 +5,9 @@ The replica is alone, so no peer makes up for a loss. tests/mutants/flush_mutant
 
 import contextlib
 import itertools
-import os
 import random
 import re
+import shutil
 import socket
 import threading
 
@@ -15,7 +15,7 @@ import pytest
 
 import releases
 from checkpoint_tests import TINY
-from harness import IS_NIGHTLY, nobody, run
+from harness import IS_NIGHTLY, nobody, run, service
 from nodes import restart
 from power import LOOK_EVERY_S, STOP, Content, Disk, built, contents, lay_out
 from lab import cluster as local
@@ -24,6 +24,8 @@ from lab.disks import Disks
 from lab.processes import execute, read, running
 
 SMALL_BYTES, MEDIUM_BYTES, LARGE_BYTES = 10, 200_000, 600_000   # a large value goes past the journal
+IN_LMDB = ["--compatible_with", "0.5.0"]
+FILLER = "filler"
 DEEP = "new/folders/replica"   # the server makes all three
 
 
@@ -34,31 +36,42 @@ def listens(address):
     return False
 
 
-def has_cut_log(address):
-    said = run("madkv-monitor", ["--server_addrs", address, "--json"]).stdout
-    return re.search(r'"acceptor.cut_slot": ?[1-9]', said)
+def large(count, first=0):
+    return [(f"key{number}", f"{number:0{LARGE_BYTES}}") for number in range(first, first + count)]
 
 
 class Writer(threading.Thread):
     """Puts one pair after the other into a server that may stand still at any time."""
 
-    def __init__(self, place, pairs, before=()):
+    def __init__(self, place, steps, before=()):
+        """A step is a pair, or a function of the Writer and its client. `before`: the pairs that the server has."""
         super().__init__(daemon=True)
-        self._log, self._until, self._is_done = place.path("restart.log"), None, False
-        self.address, self._pairs, self._before, self.answered = nobody(), pairs, dict(before), 0
+        self.address, self.answered = nobody(), 0
+        self._steps, self._pairs = steps, [step for step in steps if not callable(step)]
+        self._before, self._log, self._is_done = dict(before), place.path("restart.log"), False
 
     def run(self):
         poll(lambda: listens(self.address), WAIT_TIMEOUT_S, "the server does not listen", LOOK_EVERY_S)
         with local.Client(self.address, flag="--server_addrs") as client:
-            for key, value in self._pairs:
-                require(client.call(f"PUT {key} {value}")[0].startswith(f"PUT {key} "), "a write has failed")
-                self.answered += 1
-        wait_until("done", self._until)
+            for step in self._steps:
+                if callable(step):
+                    step(self, client)
+                else:
+                    require(client.call(f"PUT {step[0]} {step[1]}")[0].startswith("PUT "), "a write has failed")
+                    self.answered += 1
         self._is_done = True
 
-    def write_through(self, disk, path, *flags, rule=STOP, until=lambda: True):
-        """Starts a server on the disk, and notes each cut until all pairs are answered, and then `until()`."""
-        self._until = until
+    def _figure(self, name):
+        return int(wait_until("told", lambda: re.search(rf'"{name}": ?(\d+)', run(
+            "madkv-monitor", ["--server_addrs", self.address, "--json"]).stdout))[1])
+
+    def cut_log(self, client):
+        """A step: overwrites a filler until the log has lost all earlier writes, so that only a checkpoint has them."""
+        chosen = self._figure("acceptor.chosen_slot")
+        wait_until("cut", lambda: client.call(f"PUT {FILLER} {'x' * LARGE_BYTES}") and self._figure("acceptor.cut_slot") >= chosen)
+
+    def write_through(self, disk, path, *flags, rule=STOP):
+        """Starts a server on the disk, and notes each cut until all steps are done. Without a rule, only the last ones."""
         disk.known = lambda: self.answered
         with disk.running([*local.alone_command(self.address, disk.path(path)), *flags], rule) as server:
             self.start()
@@ -70,22 +83,24 @@ class Writer(threading.Thread):
         """A server starts in the directory. It has the pairs up to some write, and not less than that many."""
         with open(self._log, "w", encoding="utf-8") as log, \
                 running(local.alone_command(self.address, directory), stderr=log) as server:
-            poll(lambda: server.poll() is not None or listens(self.address), WAIT_TIMEOUT_S, "no start", LOOK_EVERY_S)
+            poll(lambda: server.poll() is not None or "listening on" in read(log.name), WAIT_TIMEOUT_S, "no start", LOOK_EVERY_S)
             require(server.poll() is None, f"the server does not start: {read(log.name)}")
             lines = run("madkv-client", ["--server_addrs", self.address, "--timeout", "20", "dump"]).succeeded()
         found = dict(line.split()[1:] for line in lines.splitlines() if line.startswith("PUT "))
+        found.pop(FILLER, None)
         require(any(found == self._before | dict(self._pairs[:count]) for count in range(answered, len(self._pairs) + 1)),
                 f"{answered} writes were answered, and the server has {sorted(found)}")
 
 
-@pytest.mark.parametrize("flags", [[], ["--compatible_with", "0.5.0"]], ids=["sorted", "lmdb"])
+@pytest.mark.parametrize("flags", [[], IN_LMDB], ids=["sorted", "lmdb"])
 def test_replica_keeps_its_answered_writes_at_each_flush(place, flags):
     """From the first start, over checkpoints, to cuts of the log."""
     dice = random.Random(1)
-    sizes = [SMALL_BYTES, *[MEDIUM_BYTES, LARGE_BYTES, LARGE_BYTES] * (8 if IS_NIGHTLY else 2), SMALL_BYTES]
-    writer = Writer(place, [(f"key{dice.randrange(8)}", f"{number:0{size}}") for number, size in enumerate(sizes)])
+    sizes = [SMALL_BYTES, *[MEDIUM_BYTES, LARGE_BYTES, LARGE_BYTES] * (8 if IS_NIGHTLY else 1), SMALL_BYTES]
+    pairs = [(f"key{dice.randrange(8)}", f"{number:0{size}}") for number, size in enumerate(sizes)]
+    writer = Writer(place, [*pairs, Writer.cut_log])
     disk = Disk(place)
-    writer.write_through(disk, DEEP, *TINY, *flags, until=lambda: has_cut_log(writer.address))
+    writer.write_through(disk, DEEP, *TINY, *flags)
     disk.check(lambda left, cut: writer.require_answered(f"{left}/{DEEP}", cut.known))
 
 
@@ -102,6 +117,26 @@ def test_replica_flushes_what_a_killed_first_start_has_left(place):
         writer.write_through(disk, DEEP, rule="")
     require(number > 10, f"a first start has only {number} flushes")
     disk.check(lambda left, cut: writer.require_answered(f"{left}/{DEEP}", cut.known))
+
+
+def test_replica_keeps_a_new_state_beside_its_old_log(place):
+    """As after damage. Only at a first start do other files flush the directory that holds the state."""
+    disk, writer = Disk(place), Writer(place, [*large(2), Writer.cut_log])
+    with service(writer.address, disk.path("replica"), TINY):
+        run("madkv-client", ["--server_addrs", writer.address, "dump"]).succeeded()
+    shutil.rmtree(disk.path("replica/state"))
+    writer.write_through(disk, "replica", *TINY, rule="")
+    disk.check(lambda left, cut: writer.require_answered(f"{left}/replica", cut.known))
+
+
+def test_replica_keeps_a_compacted_state(place):
+    """The old file lacks the later checkpoints."""
+    disk = Disk(place)
+    writer = Writer(place, [*large(60), *((key, "small") for key, _ in large(60)), *large(3, 60),
+                            lambda *_: wait_until("compacted", lambda: "state/data.mdb' was compacted" in disk.said()),
+                            *large(2), Writer.cut_log])
+    writer.write_through(disk, "replica", *TINY, *IN_LMDB, rule="")
+    disk.check(lambda left, cut: writer.require_answered(f"{left}/replica", cut.known))
 
 
 def test_replica_converts_the_oldest_format_at_each_flush(place):

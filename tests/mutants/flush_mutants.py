@@ -31,10 +31,10 @@ FLUSHES = {
     "actors/storage/aside.c": [
         ("the removal of the list of sorted files", "power: wipe"), ("the removal of the sorted files", "power: wipe"),
         ("the name of a damaged state", "power: put_aside"), ("the removal of a damaged state", "power: remove_aside")],
-    "actors/storage/base.c": [("the name of the state's directory", REPLICA)],
+    "actors/storage/base.c": [("the name of the state's directory", "power: new_state")],
     "actors/storage/convert.c": [("a converted log", Needless("database_take_place flushes it before it gets its name"))],
     "actors/storage/database.c": [
-        ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "unit-compaction"),
+        ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "power: compacted"),
         ("the name of a data.mdb that a dead process made", "store-lives"), ("a commit of LMDB", REPLICA)],
     "actors/storage/files/folder.c": [("a sorted file", REPLICA), ("the names of sorted files", REPLICA)],
     "actors/storage/journal.c": [
