@@ -227,7 +227,8 @@ void server_join(struct node *node)
 void server_stand_alone(struct node *node)
 {
     node_ensure_birth(node);
-    if (node_state(node).admitted && node_identity(node)->cluster != 0 && node_identity(node)->partitions != 0)
+    if (node_state(node).admitted && node_identity(node)->cluster != 0 &&
+        node_identity(node)->partitions != 0)
         return;
     node_admit(node);
     struct wire_identity identity = *node_identity(node);

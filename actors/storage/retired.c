@@ -49,7 +49,8 @@ static int move_files(const char *directory, const char *order, bool keeps_log)
     char from[PATH_MAX], to[PATH_MAX];
     int code = 0;
     for (size_t i = 0; code == 0 && i < count; i++) {
-        if (rename(join(from, directory, names[i]), join(to, order, names[i])) != 0 && errno != ENOENT)
+        if (rename(join(from, directory, names[i]), join(to, order, names[i])) != 0 &&
+            errno != ENOENT)
             return errno;
         code = wire_flush_directory(order); /* a process that died may have moved the file */
     }

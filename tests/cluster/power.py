@@ -1,14 +1,14 @@
 """Cuts the power before each flush of a program, and after its end, without ending the program.
 
-The shim stops the program before each flush. A Disk then notes what a power cut could leave, and lets the program go on:
+The shim stops the program before each flush. A Disk notes what a power cut could leave, and lets the program go on:
 
     disk = Disk(place)
     disk.run([program, disk.path("out")])
     disk.check(lambda directory, cut: ...)      # each directory is what one cut has left
 
 A cut between two flushes leaves nothing else than a cut just before the second can. Of what is not flushed, these
-parts last in turn: nothing; each change of a name alone; all such changes but one; all of them; and all of them with the
-bytes of one file.
+parts last in turn: nothing; each change of a name alone; all such changes but one; all of them; and all of them
+with the bytes of one file.
 """
 
 import contextlib
@@ -36,8 +36,9 @@ NODE = "disk"   # its name in Disks
 
 def built(path):
     """Returns a file of the build, or of the tree. A mutant's build has its own files at the top."""
-    folders = (local.build_directory(), local.ROOT)
-    return next(filter(os.path.isfile, [f"{folders[0]}/{os.path.basename(path)}", *(f"{top}/{path}" for top in folders)]))
+    build = local.build_directory()
+    places = [f"{build}/{os.path.basename(path)}", f"{build}/{path}", f"{local.ROOT}/{path}"]
+    return next(filter(os.path.isfile, places))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,15 +48,15 @@ class Content:
     chunks: tuple[tuple[int, bytes], ...]
 
     @staticmethod
-    def of(path):
-        chunks, at = [], 0
+    def read(path):
+        chunks, offset = [], 0
         with open(path, "rb", buffering=0) as file:
             try:
                 while True:
-                    at = file.seek(at, os.SEEK_DATA) // CHUNK_BYTES * CHUNK_BYTES
-                    if chunk := os.pread(file.fileno(), CHUNK_BYTES, at):
-                        chunks += [(at, chunk)] if chunk != ZEROS[:len(chunk)] else []
-                    at += CHUNK_BYTES
+                    offset = file.seek(offset, os.SEEK_DATA) // CHUNK_BYTES * CHUNK_BYTES
+                    if chunk := os.pread(file.fileno(), CHUNK_BYTES, offset):
+                        chunks += [(offset, chunk)] if chunk != ZEROS[:len(chunk)] else []
+                    offset += CHUNK_BYTES
             except OSError as error:
                 if error.errno != errno.ENXIO:   # no more data
                     raise
@@ -64,14 +65,15 @@ class Content:
     def write(self, path):
         with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb", buffering=0) as file:
             file.truncate(self.size)
-            for at, chunk in self.chunks:
-                os.pwrite(file.fileno(), chunk, at)
+            for offset, chunk in self.chunks:
+                os.pwrite(file.fileno(), chunk, offset)
 
 
 def contents(directory):
     """Returns the Content of each file below it, and None for each directory, by their relative paths."""
     paths = sorted(glob.glob("**", root_dir=directory, recursive=True, include_hidden=True))
-    return {path: None if os.path.isdir(f"{directory}/{path}") else Content.of(f"{directory}/{path}") for path in paths}
+    return {path: None if os.path.isdir(f"{directory}/{path}") else Content.read(f"{directory}/{path}")
+            for path in paths}
 
 
 def sizes_of(files):
@@ -184,7 +186,7 @@ class Disk:
         trees = {"nothing": history.tree(lambda _: False), "all names": history.tree(lambda _: True)}
         for number in history.unflushed:
             trees[f"change {number} from the end"] = history.tree(lambda other, own=number: other == own)
-            trees[f"all names but change {number} from the end"] = history.tree(lambda other, own=number: other != own)
+            trees[f"all but change {number} from the end"] = history.tree(lambda other, own=number: other != own)
         files = {file for tree in trees.values() for file in tree.values() if not entries.is_directory(file)}
         written = {file: self._content(history.paths[file]) for file in files}
         flushed = {file: self._flushed(written[file], history.log_of(file)) for file in files}
@@ -195,7 +197,7 @@ class Disk:
             self._cuts[frozenset(left.items())] = Cut(left, f"the power went {when}; {what} lasted", known, is_last)
 
     def _content(self, path):
-        content = Content.of(path)
+        content = Content.read(path)
         return self._seen.setdefault(content, content)
 
     def _flushed(self, written, log):

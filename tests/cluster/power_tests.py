@@ -68,10 +68,11 @@ class Writer(threading.Thread):
     def cut_log(self, client):
         """A step: overwrites a filler until the log has lost all earlier writes, so that only a checkpoint has them."""
         chosen = self._figure("acceptor.chosen_slot")
-        wait_until("cut", lambda: client.call(f"PUT {FILLER} {'x' * LARGE_BYTES}") and self._figure("acceptor.cut_slot") >= chosen)
+        line = f"PUT {FILLER} {'x' * LARGE_BYTES}"
+        wait_until("cut", lambda: client.call(line) and self._figure("acceptor.cut_slot") >= chosen)
 
     def write_through(self, disk, path, *flags, rule=STOP):
-        """Starts a server on the disk, and notes each cut until all steps are done. Without a rule, only the last ones."""
+        """Starts a server on the disk, and notes each cut until all steps are done; without a rule, only the last."""
         disk.known = lambda: self.answered
         with disk.running([*local.alone_command(self.address, disk.path(path)), *flags], rule) as server:
             self.start()
@@ -83,12 +84,14 @@ class Writer(threading.Thread):
         """A server starts in the directory. It has the pairs up to some write, and not less than that many."""
         with open(self._log, "w", encoding="utf-8") as log, \
                 running(local.alone_command(self.address, directory), stderr=log) as server:
-            poll(lambda: server.poll() is not None or "listening on" in read(log.name), WAIT_TIMEOUT_S, "no start", LOOK_EVERY_S)
+            poll(lambda: server.poll() is not None or "listening on" in read(log.name), WAIT_TIMEOUT_S,
+                 "the server does not start", LOOK_EVERY_S)
             require(server.poll() is None, f"the server does not start: {read(log.name)}")
             lines = run("madkv-client", ["--server_addrs", self.address, "--timeout", "20", "dump"]).succeeded()
         found = dict(line.split()[1:] for line in lines.splitlines() if line.startswith("PUT "))
         found.pop(FILLER, None)
-        require(any(found == self._before | dict(self._pairs[:count]) for count in range(answered, len(self._pairs) + 1)),
+        counts = range(answered, len(self._pairs) + 1)
+        require(any(found == self._before | dict(self._pairs[:count]) for count in counts),
                 f"{answered} writes were answered, and the server has {sorted(found)}")
 
 
@@ -112,10 +115,10 @@ def test_replica_flushes_what_a_killed_first_start_has_left(place):
         command = local.alone_command(writer.address, disk.path(DEEP))
         disk.clear()
         starts = disk.said().count("listening on")
-        if not disk.kill_before_flush(command, number, lambda before=starts: disk.said().count("listening on") > before):
+        if not disk.kill_before_flush(command, number, lambda old=starts: disk.said().count("listening on") > old):
+            require(number > 10, f"a first start has only {number} flushes")
             break
         writer.write_through(disk, DEEP, rule="")
-    require(number > 10, f"a first start has only {number} flushes")
     disk.check(lambda left, cut: writer.require_answered(f"{left}/{DEEP}", cut.known))
 
 
@@ -142,7 +145,8 @@ def test_replica_keeps_a_compacted_state(place):
 def test_replica_converts_the_oldest_format_at_each_flush(place):
     made, disk = releases.Directories("alone"), Disk(place)
     made.unpack(disk.root)
-    writer = Writer(place, [("key0", "new")], {key: releases.value_of(told) for key, told in made.manifest["pairs"].items()})
+    before = {key: releases.value_of(told) for key, told in made.manifest["pairs"].items()}
+    writer = Writer(place, [("key0", "new")], before)
     writer.write_through(disk, "data/s0.0")
     disk.check(lambda left, cut: writer.require_answered(f"{left}/data/s0.0", cut.known))
 
@@ -167,8 +171,8 @@ def test_cluster_begins_though_a_node_loses_power_at_each_flush_of_its_first_sta
             cluster.restart(victim)
             require(cluster.client().call("PUT key value") == ["PUT key not_found"], f"after flush {number}, no write")
         if not was_struck:
+            require(number > 10, f"a first start has only {number} flushes")
             break
-    require(number > 10, f"a first start has only {number} flushes")
 
 
 # -- the steps that set files aside
@@ -201,10 +205,12 @@ def test_step_of_a_repair_lasts_and_can_be_repeated(place, step, folders):
         for state in ("state", "state.damaged"):
             if f"{state}/data.mdb" in cut.files:
                 require(all(f"{state}/{name}" in cut.files for name in STATE[2:4]), f"{state} lacks sorted files")
-        require("state/data.mdb" not in cut.files or {"data.mdb", "journal"} <= cut.files.keys(), "the state lacks its log")
+        require("state/data.mdb" not in cut.files or {"data.mdb", "journal"} <= cut.files.keys(),
+                "the state lacks its log")
         execute([program, step, left]).succeeded()
         differing = {path for path, _ in contents(left).items() ^ wanted.items()}
-        require(differing <= {"outdated/1/marks"}, f"repeated, the step leaves other {differing}")   # it moves its own marks
+        # A repeated retirement also moves the marks that the first one has written.
+        require(differing <= {"outdated/1/marks"}, f"repeated, the step leaves other {differing}")
     for number in itertools.count():
         disk.clear(replica_with(*folders))
         was_killed = disk.kill_before_flush([program, step, disk.root], number)

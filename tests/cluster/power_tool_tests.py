@@ -36,8 +36,8 @@ def fill(cluster, count=8):
 
 
 def require_whole_or_removed(cluster, folder, wanted):
-    """Each backup in the folder is whole, or the next one removes its files. That one then fails at its long name, which
-    saves a second."""
+    """Each backup in the folder is whole, or the next one removes its files. That one then fails at its long name,
+    which saves a second."""
     os.makedirs(folder, exist_ok=True)
     execute(cluster.command("madkv-admin", "backup", f"{folder}/{'x' * 256}")).ended_with(EXIT_STORAGE)
     for backup in (f"{folder}/{name}" for name in os.listdir(folder)):
@@ -86,7 +86,8 @@ def test_dump_salvage_and_rebuilt_managers_last(place):
         require_lasts(local.program_path("madkv-admin"), "rebuild", cluster.data_path("s0.0"), disk.path("new"), "m.0",
                       f"{cluster.topology.address('m.0')},{cluster.topology.p2p_address('m.0')}")
         cluster.kill("s0.0")
-        require_lasts(local.program_path("madkv-admin"), "salvage", "--into", disk.path("saved"), cluster.data_path("s0.0"))
+        require_lasts(local.program_path("madkv-admin"), "salvage", "--into", disk.path("saved"),
+                      cluster.data_path("s0.0"))
 
 
 # -- the follower
@@ -99,7 +100,7 @@ def last_time(path):
 
 @pytest.mark.parametrize("is_new", [True, False], ids=["begins_and_prunes", "goes_on"])
 def test_follower_keeps_its_moments(place, is_new):
-    """The follower is done with a moment once `check` shows a later one. No cut may then lose it, or look like damage."""
+    """The follower is done with a moment once `check` shows a later one. No cut may lose it, or look like damage."""
     disk, kept = Disk(place), []
     path = disk.path("moments")
 
@@ -142,21 +143,24 @@ def test_follower_keeps_its_moments(place, is_new):
 def test_key_files_last_and_a_cut_leaves_each_whole(place):
     """After any cut, the command can be repeated, or has done its work."""
     disk, admin = Disk(place), local.program_path("madkv-admin")
-    for action, *words in (["new"], ["add", "ann", "write"], ["rotate"], ["remove", "ann"]):
+
+    def take_step(action, *words):
         disk.run([admin, "keys", action, disk.path("keys"), *words])
         disk.check_end()
         names = set(os.listdir(disk.path("keys")))
 
-        def judge(left, _, action=action, words=words, names=names):
+        def judge(left, _):
             done = keys(action, f"{left}/keys", *words)
             keys("list", f"{left}/keys").succeeded()
             found = {name for name in os.listdir(f"{left}/keys") if not re.search(r"\.\w{6}$", name)}
             require(found == names and all(read(f"{left}/keys/{name}") for name in names),
                     f"the second `keys {action}` leaves {found}, and says: {done.stderr}")
         disk.check(judge)
+    for step in (["new"], ["add", "ann", "write"], ["rotate"], ["remove", "ann"]):
+        take_step(*step)
 
 
-@pytest.mark.parametrize("code", ["agent.replace(path + '.state', 'text')", "state_file.save(path, state_file.State())"],
+@pytest.mark.parametrize("code", ["agent.replace(path, 'text')", "state_file.save(path, state_file.State())"],
                          ids=["agent", "state"])
 def test_files_of_hosts_last(place, code):
     """The agent writes the key files and the settings of a host."""
@@ -183,7 +187,8 @@ def test_example_replaces_its_file_as_a_whole(place):
     disk = Disk(place)
     with place.cluster(1, 1, 1) as cluster:
         cluster.client().call("PUT settings text")
-        with disk.running([built("client/example-config"), cluster.manager_addrs, "settings", disk.path("file")]) as example:
+        command = [built("client/example-config"), cluster.manager_addrs, "settings", disk.path("file")]
+        with disk.running(command) as example:
             disk.wait(example, lambda: "wrote" in disk.said())
     disk.note_cuts("after the first write")
     require(read(disk.path("file")) == "text", disk.said())
@@ -196,5 +201,6 @@ def test_recipe_never_leaves_the_mark_of_a_packed_directory(place):
     function = re.search(r"^prepare_directory\(\) \{$.*?^\}$", read(built("tools/course/launch")), re.M | re.S)[0]
     disk.run(["bash", "-c", f'cd "$0"; {function}; prepare_directory backer.s0', disk.root])
     require(os.path.exists(disk.path("backer.s0/.started-by-recipe")), "it has no mark")
-    disk.check(lambda _, cut: require("backer.s0/.gitignore" in cut.files or "backer.s0/.started-by-recipe" not in cut.files,
-                                      "the second mark is alone"))
+    disk.check(lambda _, cut: require(
+        "backer.s0/.gitignore" in cut.files or "backer.s0/.started-by-recipe" not in cut.files,
+        "the second mark is alone"))

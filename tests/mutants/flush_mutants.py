@@ -12,7 +12,8 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 PRODUCT = ("actors", "client", "manager", "server", "wire", "tools")
 OTHERS = ("tools/bench/", "tools/lab/", "tools/rivals/")   # they flush only to measure
 # A definition has a type or `def` before its name.
-CALL = re.compile(r"(?<!^int )(?<!^def )\b(?:(?:os\.)?(?:fsync|fdatasync|syncfs|msync|mdb_env_sync|wire_flush_\w+|flush_path)"
+CALL = re.compile(r"(?<!^int )(?<!^def )\b(?:(?:os\.)?"
+                  r"(?:fsync|fdatasync|syncfs|msync|mdb_env_sync|wire_flush_\w+|flush_path)"
                   r'\((?:[^()]|\([^()]*\))*\)|sync "\$\w+")', re.M)
 
 
@@ -32,7 +33,7 @@ FLUSHES = {
         ("the removal of the list of sorted files", "power: wipe"), ("the removal of the sorted files", "power: wipe"),
         ("the name of a damaged state", "power: put_aside"), ("the removal of a damaged state", "power: remove_aside")],
     "actors/storage/base.c": [("the name of the state's directory", "power: new_state")],
-    "actors/storage/convert.c": [("a converted log", Needless("database_take_place flushes it before it gets its name"))],
+    "actors/storage/convert.c": [("a converted log", Needless("database_take_place flushes it before its rename"))],
     "actors/storage/database.c": [
         ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "power: compacted"),
         ("the name of a data.mdb that a dead process made", "store-lives"), ("a commit of LMDB", REPLICA)],
@@ -63,7 +64,8 @@ FLUSHES = {
     "tools/course/launch": [("the first mark of a recipe's directory", "power: recipe")],
     "tools/hosts/agent.py": [("a host's file", "power: hosts_last[agent"), ("its name", "power: hosts_last[agent"),
                              ("any path on a host", "power: hosts_last")],
-    "tools/hosts/state_file.py": [("the state file", "power: hosts_last[state"), ("the state file's name", "power: hosts_last[state")],
+    "tools/hosts/state_file.py": [("the state file", "power: hosts_last[state"),
+                                  ("the state file's name", "power: hosts_last[state")],
 }
 
 
@@ -94,11 +96,11 @@ FLUSH_MUTANTS = [
      "        if (code == 0 || code != EACCES", KILLED),
     ("no flush of sorted files' names before their list", "actors/storage/files/files_write.c",
      "folder_flush(&files->folder)", "WIRE_OK", REPLICA),
-    ("no flush of a follower's log before its moment", "tools/admin/follow/tape.c", "tape_sync(self);", "WIRE_EXIT_OK;",
-     FOLLOWER),
-    ("no flush of a follower's moment", "tools/admin/follow/tape.c", "piece_sync(&self->list)", "fflush(self->list.file)",
-     FOLLOWER),
+    ("no flush of a follower's log before its moment", "tools/admin/follow/tape.c", "tape_sync(self);",
+     "WIRE_EXIT_OK;", FOLLOWER),
+    ("no flush of a follower's moment", "tools/admin/follow/tape.c", "piece_sync(&self->list)",
+     "fflush(self->list.file)", FOLLOWER),
     ("no flush of a sealed file", "tools/admin/replay/piece.c", "status = piece_sync(self);", ";", BACKUP),
-    ("first start of a server without managers ends halfway", "server/join.c", " && node_identity(node)->partitions != 0", "",
-     KILLED),
+    ("first start of a server without managers ends halfway", "server/join.c",
+     "node_identity(node)->partitions != 0", "true", KILLED),
 ]

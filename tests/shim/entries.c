@@ -230,7 +230,8 @@ static int open_noted(int base, const char *path, int flags, va_list *more)
         return (int)syscall(SYS_openat, base, path, flags, mode);
     const struct entry entry = begin(base, path);
     const bool is_there = entry.old[0] != '\0';
-    const int file = (int)syscall(SYS_openat, base, path, is_there ? flags & ~O_TRUNC : flags, mode);
+    const int file =
+        (int)syscall(SYS_openat, base, path, is_there ? flags & ~O_TRUNC : flags, mode);
     end(&entry, NULL, file >= 0 && !is_there);
     if (file >= 0 && entry.is_watched && (!is_there || (flags & O_TRUNC) != 0))
         shim_empty(file, !is_there);

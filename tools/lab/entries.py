@@ -53,10 +53,10 @@ def read_changes(path: str) -> list[tuple[list[Name], bool]]:
         fields = os.fsdecode(log.read()).split("\0")
     changes, flushed = [], set()
     aliases: dict[str, str] = {}   # a new directory may get the id of one that was removed within the same clock tick
-    for at in reversed(range(0, len(fields) - FIELDS, FIELDS)):
-        kind, *rest = fields[at:at + FIELDS]
+    for first in reversed(range(0, len(fields) - FIELDS, FIELDS)):
+        kind, *rest = fields[first:first + FIELDS]
         if is_directory(rest[2]):
-            aliases[rest[2]] = f"{rest[2]} before {at}"
+            aliases[rest[2]] = f"{rest[2]} before {first}"
         names = [Name(aliases.get(directory, directory), name, aliases.get(old, old))
                  for directory, name, old in (rest[:3], rest[3:]) if directory]
         if kind == "flush":
@@ -76,7 +76,11 @@ class History:
         self._modes: dict[str, int] = {}
         self._top = self._scan(root) if os.path.isdir(root) else ""
         self._changes = read_changes(os.path.join(undo, "entries"))
-        self.unflushed = [number for number, (_, is_flushed) in enumerate(self._changes) if not is_flushed]
+
+    @property
+    def unflushed(self) -> list[int]:
+        """The numbers of the changes that a power cut may take back. The newest change has 0."""
+        return [number for number, (_, is_flushed) in enumerate(self._changes) if not is_flushed]
 
     def _scan(self, path: str) -> str:
         entry = identify(path)
@@ -126,6 +130,9 @@ class History:
         with tempfile.TemporaryDirectory(dir=self.root) as staged:
             self.build(tree, staged, lambda file, path: os.link(self.paths[file], path, follow_symlinks=False))
             for path in present:
-                (shutil.rmtree if is_directory(identify(path)) else os.remove)(path)
+                if is_directory(identify(path)):
+                    shutil.rmtree(path)
+                else:
+                    os.remove(path)
             for name in os.listdir(staged):
                 os.rename(os.path.join(staged, name), os.path.join(self.root, name))

@@ -142,8 +142,8 @@ static int put_mark(const struct archive_place *place)
     char text[MARK_BYTES];
     mark_text(place->is_made, text);
     int file = openat(place->directory, MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool written = file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text) &&
-                   fsync(file) == 0;
+    bool written =
+        file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text) && fsync(file) == 0;
     if (file >= 0)
         written = close(file) == 0 && written;
     if (written)
