@@ -105,6 +105,8 @@ static void receive_heard(struct forwarder *self, wire_time now, const struct wi
     }
     self->fit = m->heard.fit;
     self->stored_stamp = m->sender.stamp;
+    if (m->heard.known.voters != 0)
+        self->stored_seats = wire_electorate_seats(&m->heard.known);
     self->full = m->heard.full;
     chain_epoch_note_chosen(self, now, m->heard.chosen, out);
     if (self->state == FORWARDER_COMPARING && self->own_chosen > self->recovered)
@@ -483,7 +485,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     struct forwarder *self = wire_calloc(1, sizeof *self);
     self->self = config->self;
     self->self.role = WIRE_ROLE_PROPOSER;
-    self->replica_count = config->replica_count;
+    self->stored_seats = self->replica_count = config->replica_count;
     self->is_elastic = config->is_elastic;
     self->timing = config->timing;
     self->describe = describe;

@@ -344,6 +344,8 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
         self->counters.old_views++;
         return;
     }
+    if (chain_plan_delays_view(self, &answer.chain))
+        return;
     if (self->state == FORWARDER_LOST || answer.chain.epoch > self->view.epoch)
         begin_epoch(self, now, &answer.chain, out);
     self->view = answer.chain;

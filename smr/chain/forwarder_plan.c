@@ -33,6 +33,16 @@ void chain_plan_receive(struct forwarder *self, const struct wire_message *m, st
     n->electorate.known = self->plan.electorate;
 }
 
+/* A directory that says "alone" refuses to start after damage, and takes no state from a peer. So
+ * the only member takes no successor before its directory says otherwise. */
+bool chain_plan_delays_view(struct forwarder *self, const struct wire_chain *view)
+{
+    if (!self->is_elastic || self->self.replica != 0 || self->stored_seats != 1 || view->count < 2)
+        return false;
+    self->consult_at = 0;
+    return true;
+}
+
 bool chain_plan_is_surplus(const struct forwarder *self)
 {
     return self->plan.wish != 0 && self->self.replica >= self->plan.wish;

@@ -66,6 +66,7 @@ struct forwarder {
     struct wire_plan plan;             /* as the managers said last; wish 0: they have not */
     wire_time consult_at;              /* they are not asked for it again before */
     uint32_t stored_stamp;             /* of the electorate that the own keeper has */
+    uint8_t stored_seats;              /* of that electorate, or by the flags */
     struct smr_timing timing;          /* see smr/config.h */
     struct smr_peers peers;            /* whom it lets in */
     struct smr_traits (*describe)(struct span); /* the machine's; tells a body's subject */
@@ -315,6 +316,8 @@ void chain_reads_touch(struct forwarder *self, struct span batch, int by);
 /* Asks the managers for their plan, if it is time. */
 void chain_plan_ask(struct forwarder *self, wire_time now, struct smr_out *out);
 void chain_plan_receive(struct forwarder *self, const struct wire_message *m, struct smr_out *out);
+/* Returns true if the view must wait until the own keeper has stored that the chain grows. */
+bool chain_plan_delays_view(struct forwarder *self, const struct wire_chain *view);
 /* The wished chain is without this seat ... */
 bool chain_plan_is_surplus(const struct forwarder *self);
 /* ... and all its members hold everything. */

@@ -73,6 +73,10 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
     ("only voter forgets the lease of a removed seat", "smr/keeper/keeper.c", " || promised_another)", ")", "unit-smr"),
     ("chain is left to a disk that is gone", "smr/chain/forwarder_plan.c", "!forwarder_is_replaced(self, member);",
      "true;", "unit-smr"),
+    ("only member of a chain takes a successor that its directory does not know", "smr/chain/forwarder_epoch.c",
+     "if (chain_plan_delays_view(self, &answer.chain))", "if (false)", "unit-smr"),
+    ("only member of a chain waits a second for the plan", "smr/chain/forwarder_plan.c",
+     "    self->consult_at = 0;\n", "", "unit-smr"),
     ("chain keeps its surplus members", "smr/chain/forwarder_epoch.c",
      " || chain_plan_lets_go(self, reached(self, now))", "", "chains"),
 ]]
