@@ -10,11 +10,13 @@ import pytest
 
 from backup_tests import admin
 from chain_tests import wait_members
+from checkpoint_tests import TINY
 from harness import EXIT_STORAGE, run
 from nodes import IN_LMDB, come_back, restart, state_files
 from lab import cluster as local
 from lab.checks import end, figure, kill, require, wait_until
 from lab.guests import python_module
+from lab.processes import running
 
 KEYS = [f"session/{number:05}" for number in range(3000)]
 PAGE = 4096
@@ -139,6 +141,32 @@ def test_status_leads_a_chain_whose_last_member_is_damaged_to_salvage(place):
         admin(other.manager_addrs, "restore", place.path("saved"))
         found = [team.get(key) for key in ("early", "damaged", "late")]
         require(found == [b"on all disks", None, b"on one disk"], f"the restored cluster has {found}")
+
+
+@both_kinds
+def test_salvage_reads_the_state_that_a_chains_last_member_has_set_aside(place, env):
+    """The log has lost the early writes, and the other replicas never had them."""
+    servers = ("s0.0", "s0.1", "s0.2")
+    with place.cluster(1, 1, 3, protocol=local.CHAIN, alarms=True, server_args=TINY, env=env) as cluster:
+        with python_module().Client(cluster.manager_addrs, notice=None) as team:
+            kill(cluster, *servers[1:])
+            wait_members(cluster, servers[:1])
+            team.put_many({"damaged": "only the last member has this", **dict.fromkeys(KEYS[:200], "sound")})
+            chosen = figure(cluster, "s0.0", "acceptor.chosen_slot")
+            while figure(cluster, "s0.0", "acceptor.cut_slot") <= chosen:
+                team.put("large", "x" * 1000000)
+            team.put("late", "in the log")
+        kill(cluster, "s0.0")
+        require(sum(harm(path, b"the last member has") for path in state_files(cluster, "s0.0")), "not in the state")
+        restart(cluster, *servers)
+        with running(cluster.command("madkv-client", "get", "damaged")):
+            cluster.wait_for("named", lambda status: "chain_damaged" in [one["problem"] for one in status["problems"]])
+        require(os.path.exists(cluster.data_path("s0.0") + "/state.damaged"), "it has set no state aside")
+        kill(cluster, *servers)
+        run("madkv-admin", ["salvage", "--into", place.path("saved"), *map(cluster.data_path, servers)]
+            ).ended_with(EXIT_STORAGE)
+    saved = re.findall(r"^PUT (\S+)", run("madkv-admin", ["dump", "--backup", place.path("saved")]).stdout, re.M)
+    require(saved == ["large", "late", *KEYS[:200]], f"it has saved {len(saved)} keys: {saved[:5]}")
 
 
 @both_kinds

@@ -100,7 +100,7 @@ void inspect_files(struct inspect_report *report, struct span stored)
                           inspect_state_advice);
         return;
     }
-    snprintf(path, sizeof path, "%s/state", report->path);
+    snprintf(path, sizeof path, "%s/%s", report->path, inspect_state_folder(report));
     folder_open(&folder, path); /* if that fails, each file does */
     report->is_sorted = true;
     for (size_t i = 0; i < self.list->count; i++) {

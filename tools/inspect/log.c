@@ -20,7 +20,7 @@ enum {
 static const char slot_advice[] =
     "start the replica: it takes the slot from its peers if any of them has it, and votes on it "
     "only "
-    "then; with no peer that has it, restore the directory from a copy";
+    "then; with no peer that has it, keep the directory for `madkv-admin salvage`";
 static const char promise_advice[] = "start the replica as it is: it comes back as reborn, and votes once the "
                                      "others of its group have told it what it may have promised";
 static const char identity_advice[] =

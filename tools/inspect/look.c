@@ -203,7 +203,7 @@ static enum wire_error look_at_state(struct inspect_report *report, struct wire_
 {
     char path[4200];
     struct inspect_tables state = {.file = "state/data.mdb", .size = &report->state, .value = value};
-    snprintf(path, sizeof path, "%s/state", report->path);
+    snprintf(path, sizeof path, "%s/%s", report->path, inspect_state_folder(report));
     enum wire_error error = open_file(report, &state, path, problem);
     if (error == WIRE_OK && report->state.whole)
         inspect_state(report, &state);

@@ -39,6 +39,7 @@ struct inspect_file {
 
 struct inspect_report {
     const char *path; /* the directory, as given */
+    bool reads_aside; /* it takes the state from state.damaged (actors/storage/aside.h) */
     FILE *calls;      /* gets a PUT for each sound pair of a server's state; may be NULL */
     bool escaped;     /* with escapes (client/cli/line.h); else without the pairs that need them, ... */
     uint64_t left_out; /* ... so many */
@@ -90,6 +91,12 @@ struct inspect_report {
  * nothing is filled. Changes no byte of the directory. */
 enum wire_error inspect_look(struct inspect_report *report, char problem[INSPECT_TEXT_BYTES]);
 void inspect_report_free(struct inspect_report *report);
+
+/* Returns the name of the folder from which the report takes the state. */
+static inline const char *inspect_state_folder(const struct inspect_report *report)
+{
+    return report->reads_aside ? "state.damaged" : "state";
+}
 
 /* --- tables.c --------------------------------------------------------------------------------- */
 

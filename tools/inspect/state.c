@@ -204,7 +204,7 @@ void inspect_state(struct inspect_report *report, const struct inspect_tables *t
     struct span record;
     char path[4200];
     struct stat status;
-    snprintf(path, sizeof path, "%s/state/data.mdb", report->path);
+    snprintf(path, sizeof path, "%s/%s/data.mdb", report->path, inspect_state_folder(report));
     report->written = stat(path, &status) == 0 ? (int64_t)status.st_mtime : 0;
     if (inspect_get(report, tables, "meta", "image", &record))
         read_image(report, record);

@@ -5,8 +5,8 @@
 #include "tools/inspect/report.h"
 
 const char inspect_state_advice[] = "start the replica: it takes its state from its log and the "
-                                    "others; alone in its group: restore the whole directory from "
-                                    "one copy";
+                                    "others; if no other replica has one, keep the directory for "
+                                    "`madkv-admin salvage`";
 
 static const char restore_advice[] =
     "move the directory away and start the replica again: it comes back on a new one by itself "

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "actors/storage/aside.h"
 #include "tools/admin/replay/wreck.h"
 #include "tools/inspect/report.h"
 #include "wire/log/batch.h"
@@ -85,6 +86,20 @@ static void keep_last(struct remains *self, size_t first, const struct remains_d
     self->record_count = left;
 }
 
+/* A replica that has set its damaged state aside has no other until a peer sends one. */
+static void take_state_from_aside(struct inspect_report *report)
+{
+    static struct inspect_report aside; /* too large for a stack */
+    char problem[INSPECT_TEXT_BYTES];
+    aside = (struct inspect_report){.path = report->path, .reads_aside = true};
+    report->reads_aside = true;
+    if (inspect_look(&aside, problem) == WIRE_OK) {
+        report->has_checkpoint = aside.has_checkpoint;
+        report->applied = aside.applied;
+    }
+    inspect_report_free(&aside);
+}
+
 int remains_add(struct remains *self, const char *path)
 {
     static struct inspect_report report; /* too large for a stack */
@@ -98,6 +113,8 @@ int remains_add(struct remains *self, const char *path)
     if (error != WIRE_OK)
         return fail(path, problem);
     inspect_report_free(&report);
+    if (!report.has_checkpoint && aside_is_there(path))
+        take_state_from_aside(&report);
     if (report.identity.partitions == 0 && self->record_count == first && !report.has_checkpoint &&
         report.damage_count == 0) {
         wire_say("'%s' holds nothing yet, and is left out", path);
@@ -116,6 +133,7 @@ int remains_add(struct remains *self, const char *path)
                                    .seats = seats_of(&report),
                                    .is_intact = report.damage_count == 0 && report.has_hard_state &&
                                                 report.hard_state.admitted,
+                                   .state_folder = inspect_state_folder(&report),
                                    .has_state = report.has_checkpoint,
                                    .applied = report.applied};
     directory->written = directory->chosen;

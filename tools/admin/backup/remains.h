@@ -20,6 +20,7 @@ struct remains_directory {
     bool is_intact;                /* nothing in it is damaged, and its replica could vote */
     wire_slot cut;                 /* records up to it may be values that lost to a snapshot */
     wire_slot written;             /* `chosen`, or the end of a damaged log; at least `applied` */
+    const char *state_folder;      /* the name of the folder in it that has the best state */
     bool has_state;                /* the image of its last checkpoint is intact */
     wire_slot applied;             /* the last slot in that checkpoint */
 };

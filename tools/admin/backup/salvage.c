@@ -2,6 +2,7 @@
  * lost their majorities. It takes a checkpoint of each partition and replays the logs that follow
  * it. Where the directories give no whole state, it saves each record whose checksum fits. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -55,7 +56,8 @@ static bool go_on_from(const struct remains *remains, wire_slot applied)
 
 /* Begins the replay with that directory's checkpoint, or without one. Returns false if that is of
  * another partition. */
-static bool begin_with(struct rescued *self, const struct remains *remains, const char *path)
+static bool begin_with(struct rescued *self, const struct remains *remains,
+                       const struct remains_directory *from)
 {
     const struct wire_identity *identity = &remains->directories[0].identity;
     const struct kv_founding founding = kv_founding_of(identity);
@@ -63,9 +65,12 @@ static bool begin_with(struct rescued *self, const struct remains *remains, cons
     replay_close(&self->replay);
     replay_open(&self->replay, into, &founding, 1);
     wire_writer_clear(&self->damage);
-    self->path = path;
-    if (path != NULL)
-        wreck_load(path, &self->replay, &image, &self->damage);
+    self->path = from == NULL ? NULL : from->path;
+    if (from != NULL) {
+        char state[PATH_MAX];
+        (void)snprintf(state, sizeof state, "%s/%s", from->path, from->state_folder);
+        wreck_load(state, &self->replay, &image, &self->damage);
+    }
     const bool is_ours = replay_begin(&self->replay, identity->cluster, wire_writer_span(&image));
     self->lacks_image = image.size == 0 && !self->replay.is_whole;
     wire_writer_free(&image);
@@ -88,13 +93,13 @@ static void choose_beginning(struct rescued *self, struct remains *remains)
     qsort(remains->directories, count, sizeof *all, compare_newer_first);
     for (size_t i = 0; i < count && all[i].has_state; i++) {
         if ((all[i].applied == all[0].applied || go_on_from(remains, all[i].applied)) &&
-            begin_with(self, remains, all[i].path) && self->replay.is_whole)
+            begin_with(self, remains, &all[i]) && self->replay.is_whole)
             return;
     }
     const bool has_all_slots =
         remains->record_count > 0 && remains->records[0].slot == 1 && go_on_from(remains, 0);
     for (size_t i = 0; i < count && !has_all_slots; i++) {
-        if (begin_with(self, remains, all[i].path) &&
+        if (begin_with(self, remains, &all[i]) &&
             (self->replay.applied > 0 || self->replay.totals.pairs > 0))
             return;
     }

@@ -258,12 +258,10 @@ static uint64_t load_tree(struct loading *self, const char *directory)
 }
 
 /* If LMDB has no pairs, damage may have taken the list of sorted files. */
-void wreck_load(const char *backer_path, struct replay *replay, struct wire_writer *image,
+void wreck_load(const char *directory, struct replay *replay, struct wire_writer *image,
                 struct wire_writer *damage)
 {
     struct loading self = {.replay = replay, .image = image, .damage = damage};
-    char directory[PATH_MAX];
-    (void)snprintf(directory, sizeof directory, "%s/state", backer_path);
     self.is_in_doubt |= wreck_walk(directory, "meta", take_meta, &self) > 0;
     uint64_t places = self.list.size == 0 ? load_tree(&self, directory) : 0;
     const bool is_sorted = self.sound == 0;

@@ -11,9 +11,9 @@ typedef bool wreck_visit(void *context, struct span key, struct span record);
  * that cannot be read, and returns how many such places it has met. */
 uint64_t wreck_walk(const char *directory, const char *table, wreck_visit *visit, void *context);
 
-/* Puts each pair of the replica's checkpoint whose checksum fits into the replay, and appends the
- * image if that is sound. Appends a line to `damage` for each thing that it leaves out. */
-void wreck_load(const char *backer_path, struct replay *replay, struct wire_writer *image,
+/* Puts each pair of the state in that directory whose checksum fits into the replay, and appends
+ * the image if that is sound. Appends a line to `damage` for each thing that it leaves out. */
+void wreck_load(const char *directory, struct replay *replay, struct wire_writer *image,
                 struct wire_writer *damage);
 
 #endif
