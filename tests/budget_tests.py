@@ -20,8 +20,12 @@ SMALL = """[one]
 3   -  40 tests/a.py::test_soak[raft]
 """
 
-# Tests that the newest release ran only in the long run, and that must stay in CI. A release empties this set.
-RETURNED = {
+# Tests of promises that the newest release's CI lacks, by the beginning of their names. A release empties this set.
+MUST_STAY = {
+    "tests/cluster/power_tests.py",
+    "tests/cluster/power_tool_tests.py",
+    "tests/mutants/flush_tests.py",
+    "tests/unit/meson_tests.py::test_release_build[scene-",
     "tests/cluster/backup_tests.py::test_salvage_saves_what_one_of_three_replicas_has",
     "tests/cluster/disk_tests.py::test_stalled_disk_of_the_leader_moves_the_leadership",
     "tests/cluster/madkv_redis/redis_partition_tests.py::test_redis_clients_on_both_sides_of_a_cut_get_no_wrong_answer",
@@ -56,9 +60,13 @@ def test_allowances_stay_within_the_limits():
 
 
 def test_each_row_has_a_test():
-    """Otherwise a renamed test would change its tier without a word."""
+    """Otherwise a renamed test would change its tier without a word. The same list shows that MUST_STAY is in CI."""
     need_build("rel", ["build.ninja"])
-    used = {budget.row_of(name).prefix for name in collected(local.ROOT, "--nightly")}
+    names = collected(local.ROOT, "--nightly")
+    for beginning in MUST_STAY:
+        tiers = {budget.row_of(name).tier for name in names if name.startswith(beginning)}
+        assert tiers and "3" not in tiers, f"{beginning} has left CI: {budget.RULE}"
+    used = {budget.row_of(name).prefix for name in names}
     assert not budget.rows().keys() - used - {budget.BUILD}
 
 
@@ -66,7 +74,7 @@ def test_each_row_has_a_test():
 def test_no_test_has_left_ci():
     before = collected(revisions.source_of(releases.programs(releases.NEWEST)))
     assert len(before) > 500
-    left = left_ci(before | RETURNED, collected(local.ROOT))
+    left = left_ci(before, collected(local.ROOT))
     assert not left, f"{budget.RULE}; name a renamed or needless test in MAY_LEAVE of tests/budget_tests.py"
 
 

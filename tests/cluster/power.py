@@ -166,9 +166,9 @@ class Disk:
         os.killpg(process.pid, signal.SIGSTOP)
         return set(thread_states(process.pid)) <= {"T"}
 
-    def run(self, command):
+    def run(self, command, rule=STOP):
         """Runs a program, which has to end well, and notes all its cuts."""
-        with self.running(command) as process:
+        with self.running(command, rule) as process:
             self.wait(process)
         require(process.returncode == 0, f"{command} ended with {process.returncode}, and said: {self.said()}")
         self.note_cuts("after the end", is_last=True)

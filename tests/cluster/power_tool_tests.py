@@ -90,6 +90,16 @@ def test_dump_salvage_and_rebuilt_managers_last(place):
                       cluster.data_path("s0.0"))
 
 
+def test_dump_lasts_in_a_directory_that_its_user_may_not_read(place):
+    disk = Disk(place)
+    os.mkdir(disk.path("drop"))
+    as_user = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
+    with service_flags() as store:
+        disk.run(["sh", "-c", 'chmod 300 "$0" && "$@" && chmod 700 "$0"', disk.path("drop"), *as_user,
+                  local.program_path("madkv-client"), *store, "dump", disk.path("drop/dump")], rule="")
+    disk.check_end()
+
+
 # -- the follower
 
 def last_time(path):

@@ -4,6 +4,7 @@ FLUSHES lists the calls of each file in their order: what the call flushes, and 
 no power cut can miss has the reason in place of those tests. flush_tests.py fails if a call has no row.
 """
 
+import functools
 import glob
 import os
 import re
@@ -11,10 +12,11 @@ import re
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PRODUCT = ("actors", "client", "manager", "server", "wire", "tools")
 OTHERS = ("tools/bench/", "tools/lab/", "tools/rivals/")   # they flush only to measure
-# A definition has a type or `def` before its name.
-CALL = re.compile(r"(?<!^int )(?<!^def )\b(?:(?:os\.)?"
-                  r"(?:fsync|fdatasync|syncfs|msync|mdb_env_sync|wire_flush_\w+|flush_path)"
-                  r'\((?:[^()]|\([^()]*\))*\)|sync "\$\w+")', re.M)
+ARGUMENTS = functools.reduce(lambda inner, _: rf"\((?:[^()]|{inner})*\)", range(6), r"\(\)")
+# A definition has a type or `def` before its name. sync_file_range makes nothing durable.
+CALL = re.compile(r"(?<!^int )(?<!^def )\b(?:os\.)?(?:"
+                  rf"(?:fsync|fdatasync|syncfs|msync|mdb_env_sync|wire_flush_\w+|flush_path){ARGUMENTS}"
+                  r'|(?:(?<=os\.)|(?<![.`]))sync\(\)|sync "\$\w+"|(?:O|RWF)_D?SYNC(?= *[|,)]))', re.M)
 
 
 class Needless(str):
@@ -26,7 +28,7 @@ BACKUP, PRUNE, FOLLOWER = "power: backup_lasts", "power: pruning", "power: follo
 DUMP, KEYS, EXPORT = "power: dump_salvage", "power: key_files", "power: export"
 
 FLUSHES = {
-    "wire/cli/flush.c": [("any directory", KEYS), ("any path", KEYS)],
+    "wire/cli/flush.c": [("any directory", KEYS), ("a file system", "power: may_not_read"), ("any path", KEYS)],
     "wire/auth/key_files.c": [("a key file", KEYS), ("a key file's name", KEYS)],
     "actors/os/small_file.c": [("a small file", "power: set_mark"), ("a small file's name", "power: set_mark")],
     "actors/storage/aside.c": [

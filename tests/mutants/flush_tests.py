@@ -10,6 +10,10 @@ pytestmark = pytest.mark.stage("style")
 
 
 def test_each_flush_has_a_mutant():
-    calls = {source: len(table.CALL.findall(table.read(source))) for source in table.sources()}
-    assert {source: count for source, count in calls.items() if count} == {
-        source: len(rows) for source, rows in table.FLUSHES.items()}
+    for source in sorted({*table.sources(), *table.FLUSHES}):
+        text, rows = table.read(source), table.FLUSHES.get(source, [])
+        lines = [text.count("\n", 0, call.start()) + 1 for call in table.CALL.finditer(text)]
+        if len(lines) != len(rows):
+            pytest.fail(f"{source} flushes in the lines {lines}, and tests/mutants/flush_mutants.py has {len(rows)} "
+                        "rows for it. Give each new flush a row, in the order of the lines, with a test that misses "
+                        "it. Delete a row only if its test still passes without the flush.", pytrace=False)

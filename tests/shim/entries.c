@@ -4,6 +4,7 @@
  *     entries              records of seven fields, each of which ends with a NUL
  *     DIRECTORY.kept/FILE  a link to each file that lost a name in that directory since its flush
  *
+ *     all                                                 a flush of all directories
  *     flush   DIRECTORY                                   the other fields are empty
  *     change  DIRECTORY NAME OLD                          a creation or a removal
  *     change  DIRECTORY NAME OLD  DIRECTORY NAME OLD      a rename: its target, and its source
@@ -157,6 +158,15 @@ void shim_entries_stop(void)
 
 /* The C library gives the parameters reserved names. */
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
+
+/* It leaves the undo logs of bytes as they are. */
+int syncfs(int fd)
+{
+    const int done = (int)syscall(SYS_syncfs, fd);
+    if (done == 0 && getenv("MADKV_SHIM_UNDO") != NULL)
+        append("all", &(struct entry){0}, &(struct entry){0});
+    return done;
+}
 
 /* --- removing and renaming -------------------------------------------------------------------- */
 

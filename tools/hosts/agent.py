@@ -68,7 +68,7 @@ def replace(path: str, text: str, mode: int = 0o644) -> None:
 
 
 def flush_path(path: str) -> None:
-    """Makes the name of a file durable, and those of the directories above it, as wire/cli/flush.h does."""
+    """Makes the name of a file durable, and those of the directories above it, as far as this user may read them."""
     path = os.path.realpath(path)
     while not os.path.ismount(path):
         path = os.path.dirname(path)

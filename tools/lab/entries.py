@@ -55,6 +55,8 @@ def read_changes(path: str) -> list[tuple[list[Name], bool]]:
     aliases: dict[str, str] = {}   # a new directory may get the id of one that was removed within the same clock tick
     for first in reversed(range(0, len(fields) - FIELDS, FIELDS)):
         kind, *rest = fields[first:first + FIELDS]
+        if kind == "all":
+            break
         if is_directory(rest[2]):
             aliases[rest[2]] = f"{rest[2]} before {first}"
         names = [Name(aliases.get(directory, directory), name, aliases.get(old, old))

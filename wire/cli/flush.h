@@ -6,8 +6,9 @@
 /* Flushes the names in that directory. */
 int wire_flush_directory(const char *path);
 /* Flushes the name of that file or directory, and those of the directories above it on its file
- * system: `mkdir -p` flushes none, and neither did a process that died after its mkdir. Skips a
- * directory that this user may not read, or that its file system cannot flush. */
+ * system: `mkdir -p` flushes none, and neither did a process that died after its mkdir. If this user may
+ * not read the parent directory, it flushes the whole file system. It skips a higher directory that
+ * this user may not read, and any that the file system cannot flush. */
 int wire_flush_path(const char *path);
 
 #endif
