@@ -5,6 +5,7 @@
 
 #include "tools/admin/follow/moments.h"
 #include "tools/admin/follow/when.h"
+#include "tools/admin/replay/room.h"
 #include "tools/admin/replay/scratch.h"
 #include "tools/admin/replay/start.h"
 #include "tools/monitor/words.h"
@@ -150,6 +151,10 @@ static int replay_all(struct rewind *self)
         moments_full_path(self->moments->path, full->number, path);
         if (archive_open(path, &place, &self->full) != WIRE_EXIT_OK)
             continue;
+        if (!room_for_replay(self->moments, goal, &self->full, full->number)) {
+            archive_close(&place);
+            return WIRE_EXIT_STORAGE;
+        }
         int status = load_full(self, &place);
         const bool is_loaded = status == WIRE_EXIT_OK;
         for (uint64_t number = full->number; status == WIRE_EXIT_OK && self->unfinished > 0;

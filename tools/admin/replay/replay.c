@@ -24,8 +24,14 @@ void replay_open(struct replay *self, const char *directory, const struct kv_fou
                             .unsaved_bytes_max = UNSAVED_BYTES / sharers};
 }
 
+void replay_expect(struct replay *self, const struct smr_totals *totals)
+{
+    self->base->ops->announce(self->base->self, totals->pairs, totals->bytes);
+}
+
 void replay_put(struct replay *self, struct span key, struct span value)
 {
+    smr_totals_add(&self->totals, key, value);
     self->base->ops->put(self->base->self, key, value);
 }
 
@@ -52,6 +58,16 @@ static bool count_pair(void *totals, struct span key, struct span value)
     return true;
 }
 
+/* The sum of all puts is too high if one has replaced another. Only then are the pairs read again. */
+static bool has_pairs_of(struct replay *self, const struct smr_image *image)
+{
+    if (image != NULL && kv_store_fits(image->part, &self->totals))
+        return true;
+    self->totals = (struct smr_totals){0};
+    self->base->ops->scan(self->base->self, span_of(NULL, 0), false, count_pair, &self->totals);
+    return image == NULL ? self->totals.pairs == 0 : kv_store_fits(image->part, &self->totals);
+}
+
 bool replay_begin(struct replay *self, uint64_t cluster, struct span image)
 {
     struct smr_config config = {.self = {.cluster = cluster,
@@ -70,9 +86,7 @@ bool replay_begin(struct replay *self, uint64_t cluster, struct span image)
         return false;
     config.timing.flush = 0; /* there is no acceptor to wait for */
     self->base->ops->commit(self->base->self, image);
-    self->base->ops->scan(self->base->self, span_of(NULL, 0), false, count_pair, &self->totals);
-    self->is_whole =
-        image.size == 0 ? self->totals.pairs == 0 : kv_store_fits(first.part, &self->totals);
+    self->is_whole = has_pairs_of(self, image.size == 0 ? NULL : &first);
     self->machine = kv_machine_found(self->base, &self->founding);
     kv_machine_bound_history(self->machine, HISTORY_BYTES);
     self->applier = smr_applier_new(&config, self->machine);
@@ -173,12 +187,12 @@ static bool write_pair(void *context, struct span key, struct span value)
     return self->status == WIRE_EXIT_OK;
 }
 
-int replay_write(const struct replay *self, struct settle *settle, struct archive_file *file)
+int replay_write(struct replay *self, struct settle *settle, struct archive_file *file)
 {
     struct writing writing = {.settle = settle, .file = file};
     struct smr_image image;
     struct buf *bytes = read_image(self, &image);
-    self->base->ops->scan(self->base->self, span_of(NULL, 0), false, write_pair, &writing);
+    scratch_drain(self->base, write_pair, &writing);
     write_block(&writing);
     wire_writer_free(&writing.block);
     file->part.slot = file->part.known = image.applied;

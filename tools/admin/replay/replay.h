@@ -24,9 +24,11 @@ struct replay {
     uint64_t pause_id;           /* after the end: the pause that is in force, or 0 */
 };
 
-/* Begins an empty state in a temporary file there. sharers: so many replays share the memory. */
+/* Begins an empty state in temporary files there. sharers: so many replays share the memory. */
 void replay_open(struct replay *self, const char *directory, const struct kv_founding *founding,
                  uint32_t sharers);
+/* Says about how much will be put, which spares the state some merges. It need not be called. */
+void replay_expect(struct replay *self, const struct smr_totals *totals);
 void replay_put(struct replay *self, struct span key, struct span value);
 /* image: that of the pairs; no bytes: the log begins with them. Returns false if the image is
  * malformed, or of another partition. */
@@ -37,8 +39,8 @@ void replay_apply(struct replay *self, struct buf *batch);
 void replay_apply_behind_hole(struct replay *self, wire_slot slot, struct buf *batch);
 /* Hands the last image to `settle`. */
 void replay_end(struct replay *self, struct settle *settle);
-/* Passes all pairs to settle_write, and describes the state in file->part. Returns an exit status. */
-int replay_write(const struct replay *self, struct settle *settle, struct archive_file *file);
+/* Moves all pairs to settle_write, and describes the state in file->part. Returns an exit status. */
+int replay_write(struct replay *self, struct settle *settle, struct archive_file *file);
 void replay_close(struct replay *self);
 
 #endif

@@ -1,111 +1,88 @@
 #include "tools/admin/replay/scratch.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <lmdb.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "actors/storage/database.h"
+#include "actors/storage/sorted/sorted.h"
 #include "smr/machine.h"
-#include "wire/cli/say.h"
+#include "tools/admin/replay/scratch_disk.h"
 
-enum {
-    DIRTY_BYTES = 16 << 20, /* LMDB keeps changed pages in memory, so it commits after so many */
-    PAGE_BYTES = 4096,      /* that a change may touch beside its own bytes */
-};
+enum { DRAIN_BYTES = 1 << 20 }; /* a drain gives room back after so many */
 
 struct scratch {
     struct smr_base base; /* first, so that both have one address */
-    const char *directory;
-    MDB_env *env;
-    MDB_txn *txn; /* always open, for reads and writes */
-    MDB_dbi table;
-    size_t dirty_bytes;
-    bool appends;      /* each key so far was above all earlier ones */
-    struct buf *image; /* or NULL */
+    struct scratch_disk disk;
+    struct sorted *sorted;
+    struct sorted_key last; /* of the run that is being written; no bytes: none is */
+    uint64_t pairs, bytes;  /* as announced, with all puts since: merges are planned by them */
+    struct buf *image;      /* or NULL */
 };
 
-static void require(const struct scratch *self, int code)
+static const struct sorted_table *table_of(const struct scratch *self)
 {
-    if (code != 0)
-        wire_say_die(WIRE_EXIT_STORAGE, "a temporary file in '%s' has failed: %s", self->directory,
-                     mdb_strerror(code));
+    return &sorted_newest(self->sorted)->tables[SORTED_PAIRS];
 }
 
-/* The map grows with the file, since a replay may have hundreds of these. */
-static void begin_transaction(struct scratch *self)
+static void require_sound(const struct scratch *self, bool is_sound)
 {
-    const size_t needed = database_extent(self->env) + (size_t)8 * DIRTY_BYTES;
-    if (database_map_bytes(self->env) < needed)
-        require(self, mdb_env_set_mapsize(self->env, 2 * needed));
-    require(self, mdb_txn_begin(self->env, NULL, 0, &self->txn));
-    self->dirty_bytes = 0;
-}
-
-static void end_transaction(struct scratch *self)
-{
-    require(self, mdb_txn_commit(self->txn));
-    begin_transaction(self);
+    scratch_disk_require(&self->disk, is_sound ? WIRE_OK : WIRE_DAMAGED);
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-static struct span find(const struct scratch *self, struct span key)
+static bool find(const struct scratch *self, struct span key, struct sorted_record *record)
 {
-    MDB_val name = database_val(key), value = {0};
-    const int code = mdb_get(self->txn, self->table, &name, &value);
-    require(self, code == MDB_NOTFOUND ? 0 : code);
-    return database_span(value);
+    const enum wire_error error = sorted_table_find(table_of(self), key, record);
+    require_sound(self, error != WIRE_DAMAGED);
+    return error == WIRE_OK;
 }
 
 static struct buf *get(void *scratch, struct span key)
 {
-    const struct span value = find(scratch, key);
-    return value.size == 0 ? NULL : buf_copy(value);
+    struct sorted_record record;
+    if (!find(scratch, key, &record))
+        return NULL;
+    read_ahead_value(record.value);
+    require_sound(scratch, sorted_record_is_sound(&record));
+    return buf_copy(record.value);
 }
 
 static struct smr_weight weigh(void *scratch, struct span key)
 {
-    const struct span value = find(scratch, key);
-    return smr_weight_of(value, smr_pair_hash(key, value));
+    struct sorted_record record;
+    return find(scratch, key, &record) ? smr_weight_of(record.value, record.hash)
+                                       : (struct smr_weight){0};
 }
 
-struct walk {
-    MDB_cursor_op step;  /* MDB_NEXT or MDB_PREV */
-    smr_base_skip *skip; /* may be NULL */
-    smr_base_visit *visit;
-    void *context;
-};
-
-static void walk(const struct scratch *self, struct span from, bool after, struct walk how)
+static void look_ahead(void *ahead, struct span bytes)
 {
-    MDB_cursor *cursor;
-    MDB_val key = database_val(from), value;
-    require(self, mdb_cursor_open(self->txn, self->table, &cursor));
-    int code = mdb_cursor_get(cursor, &key, &value, from.size == 0 ? MDB_FIRST : MDB_SET_RANGE);
-    const bool is_exact = code == 0 && span_equal(database_span(key), from);
-    if (code == MDB_NOTFOUND && how.step == MDB_PREV)
-        code = mdb_cursor_get(cursor, &key, &value, MDB_LAST);
-    else if (code == 0 && (is_exact ? after : how.step == MDB_PREV))
-        code = mdb_cursor_get(cursor, &key, &value, how.step);
-    while (code == 0 && ((how.skip != NULL && how.skip(how.context, database_span(key))) ||
-                         how.visit(how.context, database_span(key), database_span(value))))
-        code = mdb_cursor_get(cursor, &key, &value, how.step);
-    mdb_cursor_close(cursor);
-    require(self, code == MDB_NOTFOUND ? 0 : code);
+    read_ahead_bytes(ahead, bytes);
+}
+
+static void walk(const struct scratch *self, struct sorted_walk how, struct sorted_visitor visitor)
+{
+    struct read_ahead ahead = {0};
+    how.read_ahead = look_ahead;
+    how.context = &ahead;
+    require_sound(self, sorted_scan(sorted_newest(self->sorted), &how, &visitor));
+}
+
+static void scan_except(void *scratch, struct span from, bool after, smr_base_skip *skip,
+                        smr_base_visit *visit, void *context)
+{
+    walk(scratch, (struct sorted_walk){.from = from, .after = after},
+         (struct sorted_visitor){skip, visit, context, NULL});
 }
 
 static void scan(void *scratch, struct span from, bool after, smr_base_visit *visit, void *context)
 {
-    walk(scratch, from, after, (struct walk){MDB_NEXT, NULL, visit, context});
+    scan_except(scratch, from, after, NULL, visit, context);
 }
 
 static void scan_reverse(void *scratch, struct span from, bool after, smr_base_skip *skip,
                          smr_base_visit *visit, void *context)
 {
-    walk(scratch, from, after, (struct walk){MDB_PREV, skip, visit, context});
+    walk(scratch, (struct sorted_walk){.from = from, .after = after, .reverse = true},
+         (struct sorted_visitor){skip, visit, context, NULL});
 }
 
 static struct buf *image(void *scratch)
@@ -114,30 +91,85 @@ static struct buf *image(void *scratch)
     return self->image == NULL ? NULL : buf_ref(self->image);
 }
 
+/* --- draining --------------------------------------------------------------------------------- */
+
+static void punch(struct scratch *self, const struct sorted_slice *slice, uint32_t end)
+{
+    const struct sorted_disk disk = scratch_disk_of(&self->disk);
+    disk.ops->punch(disk.self, slice->file->id, slice->begin, end - slice->begin);
+}
+
+/* Frees the records that the cursor has passed. *done: the cursor's key at the last call. */
+static void free_passed(struct scratch *self, const struct sorted_cursor *cursor,
+                        struct sorted_key *done)
+{
+    const struct sorted_list *list = sorted_newest(self->sorted);
+    const struct span key = sorted_cursor_record(cursor)->key;
+    for (const struct sorted_slice *slice = list->slices; slice < list->slices + list->count;
+         slice++) {
+        if (span_compare(slice->last_key, key) < 0 &&
+            span_compare(slice->last_key, sorted_key_span(done)) >= 0)
+            punch(self, slice, slice->end);
+    }
+    for (size_t i = 0; i < cursor->count; i++)
+        punch(self, cursor->heap[i]->slice, cursor->heap[i]->record.offset);
+    sorted_key_set(done, key);
+}
+
+void scratch_drain(struct smr_base *base, smr_base_visit *visit, void *context)
+{
+    struct scratch *self = base->self;
+    struct read_ahead ahead = {.is_long = true};
+    const struct sorted_walk how = {.read_ahead = look_ahead, .context = &ahead};
+    const struct sorted_record *record;
+    struct sorted_cursor cursor;
+    struct sorted_key done = {0};
+    size_t bytes = 0;
+    sorted_cursor_open(&cursor, table_of(self)->runs, table_of(self)->count, &how);
+    while ((record = sorted_cursor_record(&cursor)) != NULL && sorted_cursor_check_value(&cursor) &&
+           (record->value.size == 0 || visit(context, record->key, record->value))) {
+        bytes += record->end - record->offset;
+        if (bytes >= DRAIN_BYTES) {
+            free_passed(self, &cursor, &done);
+            bytes = 0;
+        }
+        sorted_cursor_next(&cursor);
+    }
+    require_sound(self, !cursor.is_damaged);
+}
+
 /* --- writing ---------------------------------------------------------------------------------- */
+
+static void announce(void *scratch, uint64_t pairs, uint64_t bytes)
+{
+    struct scratch *self = scratch;
+    self->pairs = pairs;
+    self->bytes = bytes;
+}
 
 static void begin(void *scratch)
 {
     (void)scratch;
 }
 
+static void end_run(struct scratch *self)
+{
+    if (self->last.size > 0)
+        scratch_disk_require(&self->disk, sorted_commit(self->sorted, NULL, span_of(NULL, 0)));
+    self->last.size = 0;
+}
+
 static void put(void *scratch, struct span key, struct span value)
 {
     struct scratch *self = scratch;
-    MDB_val name = database_val(key), bytes = database_val(value);
-    int code = MDB_KEYEXIST;
-    if (value.size == 0)
-        code = mdb_del(self->txn, self->table, &name, NULL);
-    else if (self->appends)
-        code = mdb_put(self->txn, self->table, &name, &bytes, MDB_APPEND);
-    self->appends = self->appends && code == 0;
-    bytes = database_val(value);
-    if (code == MDB_KEYEXIST)
-        code = mdb_put(self->txn, self->table, &name, &bytes, 0);
-    require(self, code == MDB_NOTFOUND ? 0 : code);
-    self->dirty_bytes += key.size + value.size + (self->appends ? 0 : PAGE_BYTES);
-    if (self->dirty_bytes >= DIRTY_BYTES)
-        end_transaction(self);
+    if (span_compare(key, sorted_key_span(&self->last)) <= 0)
+        end_run(self);
+    if (self->last.size == 0)
+        sorted_begin(self->sorted, self->pairs, self->bytes);
+    sorted_put(self->sorted, key, value);
+    sorted_key_set(&self->last, key);
+    self->pairs++;
+    self->bytes += key.size + value.size;
 }
 
 static enum wire_error commit(void *scratch, struct span bytes)
@@ -145,7 +177,7 @@ static enum wire_error commit(void *scratch, struct span bytes)
     struct scratch *self = scratch;
     buf_unref(&self->image);
     self->image = bytes.size == 0 ? NULL : buf_copy(bytes);
-    end_transaction(self);
+    end_run(self);
     return WIRE_OK;
 }
 
@@ -164,7 +196,7 @@ static uint64_t room(void *scratch)
     return UINT64_MAX;
 }
 
-/* --- the file --------------------------------------------------------------------------------- */
+/* --- the whole -------------------------------------------------------------------------------- */
 
 const char *scratch_directory(void)
 {
@@ -177,27 +209,26 @@ struct smr_base *scratch_new(const char *directory)
     static const struct smr_base_ops ops = {.get = get,
                                             .weigh = weigh,
                                             .scan = scan,
+                                            .scan_except = scan_except,
                                             .scan_reverse = scan_reverse,
                                             .image = image,
+                                            .announce = announce,
                                             .begin = begin,
                                             .put = put,
                                             .commit = commit,
                                             .need = need,
                                             .room = room};
     struct scratch *self = wire_calloc(1, sizeof *self);
-    char path[PATH_MAX];
-    *self = (struct scratch){{.ops = &ops, .self = self}, directory, .appends = true};
-    (void)snprintf(path, sizeof path, "%s/partition-XXXXXX", directory);
-    const int file = mkstemp(path);
-    require(self, file < 0 ? errno : 0);
-    int code = mdb_env_create(&self->env);
-    if (code == 0)
-        code = mdb_env_open(self->env, path, MDB_NOSUBDIR | MDB_NOLOCK | MDB_NOSYNC, 0600);
-    unlink(path);
-    close(file);
-    require(self, code);
-    begin_transaction(self);
-    require(self, mdb_dbi_open(self->txn, NULL, 0, &self->table));
+    *self = (struct scratch){.base = {.ops = &ops, .self = self}, .disk.directory = directory};
+    const struct sorted_config config = {.disk = scratch_disk_of(&self->disk),
+                                         .sizes = {.file_bytes_min = 16 << 20,
+                                                   .file_bytes_max = 64 << 20,
+                                                   .small_bytes = 256 << 10,
+                                                   .step_bytes = 2 << 20,
+                                                   .cut_keys = 256,
+                                                   .piece_bytes = 256 << 10}};
+    scratch_disk_require(&self->disk,
+                         sorted_open(&config, span_of(NULL, 0), &self->sorted, &(uint64_t){0}));
     return &self->base;
 }
 
@@ -207,8 +238,7 @@ void scratch_free(struct smr_base **base)
     *base = NULL;
     if (self == NULL)
         return;
-    mdb_txn_abort(self->txn);
-    mdb_env_close(self->env);
+    sorted_close(&self->sorted, true);
     buf_unref(&self->image);
     free(self);
 }

@@ -112,6 +112,7 @@ static int load_blocks(const struct archive_place *place, const struct archive *
     struct archive_file file;
     struct span pairs;
     int status = archive_file_open(place, partition, &file);
+    replay_expect(replay, &archive->parts[partition].totals);
     for (uint64_t i = 0; i < blocks && status == WIRE_EXIT_OK; i++) {
         status = archive_file_read(&file, &archive->parts[partition], &pairs);
         put_all(replay, pairs);
