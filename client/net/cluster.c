@@ -84,6 +84,12 @@ static void note_failure(const struct client_net *net, const struct client_done 
 void client_cluster_ask(struct client_cluster *self, const struct client_ask *asks, size_t count,
                         struct client_done *dones)
 {
+    client_cluster_ask_timed(self, asks, count, dones, NULL);
+}
+
+void client_cluster_ask_timed(struct client_cluster *self, const struct client_ask *asks,
+                              size_t count, struct client_done *dones, wire_time *ended_at)
+{
     struct client_net *net = client_cluster_net(self);
     refusal[0] = stranger[0] = '\0';
     for (size_t i = 0; i < count; i++) {
@@ -97,6 +103,8 @@ void client_cluster_ask(struct client_cluster *self, const struct client_ask *as
         const enum client_net_event event = client_net_wait(net, WIRE_NEVER, &done);
         assert(event == CLIENT_NET_DONE);
         *(struct client_done *)done.context = done;
+        if (ended_at != NULL)
+            ended_at[(struct client_done *)done.context - dones] = client_clock();
         note_failure(net, &done);
     }
     client_net_rest(net, true);

@@ -34,6 +34,9 @@ uint64_t client_cluster_id(struct client_cluster *self);
 /* Starts all asks together, and waits for all. The caller owns the results. */
 void client_cluster_ask(struct client_cluster *self, const struct client_ask *asks, size_t count,
                         struct client_done *dones);
+/* Likewise, and notes in ended_at, unless that is NULL, when each ask has ended by client_clock. */
+void client_cluster_ask_timed(struct client_cluster *self, const struct client_ask *asks,
+                              size_t count, struct client_done *dones, wire_time *ended_at);
 /* Makes a READ or PLAIN call to the managers, and appends their answer. */
 enum wire_error client_cluster_call(struct client_cluster *self, enum wire_call_kind kind,
                                     struct span body, int64_t timeout_ms,

@@ -3,16 +3,54 @@
 import contextlib
 import glob
 import os
+import pathlib
 import re
 
 import pytest
 
-from harness import EXIT_STORAGE, run
-from moment_tests import Follower, stamp
+from harness import EXIT_STORAGE, Skip, run
+from moment_tests import Bank, Follower, stamp, state_at
 from refusal_tests import mounted
 from lab import cluster as local
 from lab.checks import require, wait_until
+from lab.disks import Disks
 from lab.processes import read, running
+
+SLOW_MS = 250
+# In a log: the id and the number of a PAUSE, which is its limit and a byte of 0 (wire/log/call.h).
+PAUSE = re.compile(rb"(?=(\xcf.{8})(?:\xcd(.)|\xce(...))\0)", re.S)
+
+
+def limits_of_moments(follower):
+    """Returns the limits of each moment's pauses, in milliseconds."""
+    moments, logs = (b"".join(pathlib.Path(name).read_bytes() for name in follower.files(kind))
+                     for kind in ("moments", "log"))
+    limits = {}
+    for pause, short, long in PAUSE.findall(logs):
+        if pause in moments and (limit_ms := int.from_bytes(short or long, "big")) >= 50:
+            limits.setdefault(pause, []).append(limit_ms)
+    return limits.values()
+
+
+def test_moments_with_a_slow_partition_are_right_and_hold_the_other_one_for_less_than_its_flush(place):
+    """A leader ends its pause at the limit, so that bounds the wait. A busy machine may raise it for a while."""
+    disks = Disks(place.path("disks"))
+    if disks.shim is None:
+        raise Skip("this build has no shim")
+    with place.cluster(1, 2, 1, disks=disks) as cluster, Follower(place, cluster) as follower:
+        bank = Bank(cluster, 1)
+        with bank.at_work():
+            disks.tell("s1.0", f"sync delay={SLOW_MS}")
+            wait_until("marked with a short limit", lambda: any(
+                min(limits) < SLOW_MS and max(limits) >= 3 * SLOW_MS for limits in limits_of_moments(follower)))
+            marks = [follower.catch_up().times()[-1][1] for _ in range(2)]
+            for name in ("s0.0", "s1.0"):
+                disks.tell(name, "sync delay=60")
+            wait_until("said", lambda: "each moment holds clients for about" in follower.said())
+            for name in ("s0.0", "s1.0"):
+                disks.tell(name)
+        for mark in marks:
+            bank.judge(*state_at(follower.path, mark))
 
 
 def write(cluster, records, value_bytes):

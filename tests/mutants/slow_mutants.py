@@ -2,8 +2,12 @@
 
 LAG, PINGS, EPOCH = "smr/lag/lag.c", "smr/keeper/pings.c", "smr/chain/forwarder_epoch.c"
 SLOW, HAND, UNIT = "smr/proposer/slow.c", "smr/proposer/handover.c", "unit-smr"
+ORDER = "tools/admin/follow/pause_order.c"
 
 SLOW_MUTANTS = [
+    ("moment: a healthy partition waits for a slow one", ORDER, "self->count > 0 && total_ms", "total_ms",
+     "unit-admin"),
+    ("moment: its steps outlast the first pause", ORDER, "step = rest;", "step.limit_ms = 0;", "unit-admin"),
     ("idle: heartbeats are skipped beside a silent peer", "smr/proposer/leading.c", ".acked == last", ".acked <= last",
      UNIT),
     ("idle: heartbeats are skipped beside calls", "smr/proposer/leading.c", "now >= self->busy_until", "now > 0", UNIT),

@@ -99,6 +99,8 @@ struct client_done consistent_cut_call(struct client_cluster *cluster, struct cl
 {
     struct client_ask asks[WIRE_PARTITION_COUNT_MAX];
     struct client_done dones[WIRE_PARTITION_COUNT_MAX], failed = {.outcome = CLIENT_OK};
+    wire_time ended_at[WIRE_PARTITION_COUNT_MAX];
+    const wire_time begun = client_clock();
     size_t count = 0;
     ask.of_partition = true;
     for (ask.partition = 0; ask.partition < WIRE_PARTITION_COUNT_MAX; ask.partition++) {
@@ -106,11 +108,12 @@ struct client_done consistent_cut_call(struct client_cluster *cluster, struct cl
         if (wire_partitions_has(&calls->partitions, ask.partition))
             asks[count++] = ask;
     }
-    client_cluster_ask(cluster, asks, count, dones);
+    client_cluster_ask_timed(cluster, asks, count, dones, ended_at);
     for (size_t i = 0; i < count; i++) {
         buf_unref(&dones[i].result);
         calls->numbers[asks[i].partition] = dones[i].outcome == CLIENT_OK ? dones[i].slot : 0;
         calls->leaders[asks[i].partition] = dones[i].leader;
+        calls->took_ms[asks[i].partition] = (uint64_t)((ended_at[i] - begun) / WIRE_MS);
         dones[i].partition = asks[i].partition;
         failed = dones[i].outcome == CLIENT_OK ? failed : dones[i];
     }

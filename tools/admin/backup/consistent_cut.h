@@ -30,6 +30,7 @@ struct consistent_cut_calls {
     struct wire_partitions partitions;              /* which are called */
     uint64_t numbers[WIRE_PARTITION_COUNT_MAX];     /* by partition: of the call, then the answer */
     wire_replica leaders[WIRE_PARTITION_COUNT_MAX]; /* by partition: as the answer names it */
+    uint64_t took_ms[WIRE_PARTITION_COUNT_MAX];     /* by partition: until the call has ended */
 };
 
 /* Sends a PAUSE or RESUME to those partitions. Returns the end of a call that has failed, with its

@@ -1,5 +1,6 @@
 #include "tools/admin/follow/mark.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "actors/os/random.h"
@@ -7,14 +8,13 @@
 #include "client/net/clock.h"
 #include "server/store/kv_founding.h"
 #include "tools/admin/backup/consistent_cut.h"
+#include "tools/admin/follow/pause_order.h"
 #include "tools/admin/follow/when.h"
+#include "wire/cli/say.h"
 
 enum {
     ANSWER_MS = 1000,
-    LIMIT_MS_MIN = 50,
-    LIMIT_MS_MAX = WIRE_PAUSE_MS - 100,
-    LIMIT_COMMITS = 4, /* the limit allows for so many; a pause needs two */
-    MISSES_MAX = 2,    /* each of these doubles it */
+    LONG_PAUSES = 3, /* after so many in a row the follower says why, once */
 };
 
 const char *mark_learn_shape(const struct admin *admin, struct wire_shape *shape)
@@ -77,59 +77,99 @@ static const char *blame(const struct client_done *done)
     return admin_problem("partition %u does not answer", done->partition);
 }
 
-/* An idle RESUME finds the leaders, and shows how long a commit takes. The first one may have
+/* An idle RESUME finds the leaders, and shows how long each takes to answer. The first one may have
  * waited for an election. */
 static const char *probe(const struct admin *admin, struct consistent_cut_calls *calls,
-                         uint64_t *took_ms)
+                         uint64_t answer_ms[WIRE_PARTITION_COUNT_MAX])
 {
     const struct client_ask resume = {WIRE_CALL_RESUME, .timeout = ANSWER_MS * WIRE_MS};
-    *took_ms = UINT64_MAX;
-    for (int i = 0; i < 2 && *took_ms > LIMIT_MS_MIN / LIMIT_COMMITS; i++) {
-        const wire_time begun = client_clock();
+    bool is_quick = false;
+    for (int round = 0; round < 2 && !is_quick; round++) {
         const struct client_done done = consistent_cut_call(admin->cluster, resume, calls);
         if (done.outcome != CLIENT_OK)
             return blame(&done);
-        const uint64_t ms = (uint64_t)((client_clock() - begun) / WIRE_MS);
-        *took_ms = ms < *took_ms ? ms : *took_ms;
+        is_quick = true;
+        for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+            if (round == 0 || calls->took_ms[i] < answer_ms[i])
+                answer_ms[i] = calls->took_ms[i];
+            is_quick &= answer_ms[i] <= PAUSE_ORDER_ALIKE_MS;
+        }
     }
     return NULL;
 }
 
-static uint64_t limit_for(const struct mark *self, uint64_t commit_ms)
+/* Raises each time to the other one of its partition. */
+static void raise_times(uint64_t *times_ms, const uint64_t *others_ms)
 {
-    uint64_t limit_ms = LIMIT_COMMITS * commit_ms;
-    limit_ms = (limit_ms > LIMIT_MS_MIN ? limit_ms : LIMIT_MS_MIN) << self->misses;
-    return limit_ms < LIMIT_MS_MAX ? limit_ms : LIMIT_MS_MAX;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
+        times_ms[i] = others_ms[i] > times_ms[i] ? others_ms[i] : times_ms[i];
+}
+
+/* Returns true if all partitions of the step are paused. Notes their slots in the record. */
+static bool pause_step(struct moment_record *record, const struct admin *admin,
+                       struct consistent_cut_calls *calls, const struct pause_step *step)
+{
+    const struct client_ask ask = {WIRE_CALL_PAUSE, .timeout = (wire_time)step->limit_ms * WIRE_MS,
+                                   .session = record->moment.id};
+    calls->partitions = step->partitions;
+    for (uint32_t i = 0; i < record->partition_count; i++)
+        calls->numbers[i] = step->limit_ms << WIRE_PAUSE_LIMIT_SHIFT;
+    bool is_paused = consistent_cut_call(admin->cluster, ask, calls).outcome == CLIENT_OK;
+    for (uint32_t i = 0; i < record->partition_count; i++) {
+        if (!wire_partitions_has(&step->partitions, i))
+            continue;
+        record->parts[i].slot = calls->numbers[i];
+        is_paused &= calls->numbers[i] != 0;
+    }
+    return is_paused;
+}
+
+/* Returns true if each RESUME has found its pause. */
+static bool resume_all(const struct moment_record *record, const struct admin *admin,
+                       struct consistent_cut_calls *calls)
+{
+    const struct client_ask ask = {WIRE_CALL_RESUME, .timeout = ANSWER_MS * WIRE_MS,
+                                   .session = record->moment.id};
+    calls->partitions = (struct wire_partitions){0};
+    for (uint32_t i = 0; i < record->partition_count; i++) {
+        calls->numbers[i] = record->parts[i].slot;
+        if (record->parts[i].slot != 0)
+            wire_partitions_add(&calls->partitions, i);
+    }
+    bool has_found = consistent_cut_call(admin->cluster, ask, calls).outcome == CLIENT_OK;
+    for (uint32_t i = 0; i < record->partition_count; i++)
+        has_found &= record->parts[i].slot == calls->numbers[i];
+    return has_found;
 }
 
 /* All pauses are in force from the last answer to PAUSE until the first RESUME is sent. So the time
- * is read in between. Returns true if each RESUME has found its pause. */
+ * is read in between. Returns true if the moment counts. */
 static bool pause_all(struct mark *next, const struct admin *admin,
-                      struct consistent_cut_calls *calls, uint64_t limit_ms)
+                      struct consistent_cut_calls *calls, const struct pause_order *order)
 {
-    struct moment_record *record = &next->record;
-    struct client_ask ask = {WIRE_CALL_PAUSE, .timeout = (wire_time)limit_ms * WIRE_MS,
-                             .session = record->moment.id};
-    for (uint32_t i = 0; i < record->partition_count; i++)
-        calls->numbers[i] = limit_ms << WIRE_PAUSE_LIMIT_SHIFT;
-    bool counts = consistent_cut_call(admin->cluster, ask, calls).outcome == CLIENT_OK;
-    record->moment.time_ms = when_now_ms();
+    bool counts = true;
+    for (size_t i = order->count; i > 0 && counts; i--)
+        counts = pause_step(&next->record, admin, calls, &order->steps[i - 1]);
+    next->record.moment.time_ms = when_now_ms();
     next->at = client_clock();
-    for (uint32_t i = 0; i < record->partition_count; i++) {
-        if (!wire_partitions_has(&calls->partitions, i))
-            continue;
-        record->parts[i].slot = calls->numbers[i];
-        counts &= calls->numbers[i] != 0;
-        if (calls->numbers[i] == 0)
-            wire_partitions_remove(&calls->partitions, i);
-    }
-    ask.kind = WIRE_CALL_RESUME;
-    ask.timeout = ANSWER_MS * WIRE_MS;
-    counts &= consistent_cut_call(admin->cluster, ask, calls).outcome == CLIENT_OK;
-    for (uint32_t i = 0; i < record->partition_count; i++)
-        counts &= record->parts[i].slot == 0 || record->parts[i].slot == calls->numbers[i];
+    raise_times(next->missed_ms, calls->took_ms);
+    counts &= resume_all(&next->record, admin, calls);
+    raise_times(next->missed_ms, calls->took_ms);
     memcpy(next->leaders, calls->leaders, sizeof next->leaders);
     return counts;
+}
+
+/* No order helps if even the fastest partitions answer late. Returns the next `long_pauses`. */
+static unsigned note_length(const struct mark *self, const struct pause_step *fastest)
+{
+    const bool is_long = fastest->answer_ms > PAUSE_ORDER_LIMIT_MS_MIN;
+    if (self->long_pauses >= LONG_PAUSES)
+        return self->long_pauses;
+    if (is_long && self->long_pauses + 1 == LONG_PAUSES)
+        wire_say("each moment holds clients for about %" PRIu64 " ms, since no partition answers "
+                 "much sooner; if this host is far from the cluster, follow from a nearer one",
+                 fastest->answer_ms);
+    return is_long ? self->long_pauses + 1 : 0;
 }
 
 /* The shape is read again afterwards, so that no partition has joined unseen. */
@@ -141,20 +181,25 @@ const char *mark_take(struct mark *self, const struct admin *admin, struct wire_
                                    .partition_count = wire_map_partition_count(&shape->map)}};
     struct consistent_cut_calls calls = {0};
     const uint64_t orders = shape->orders;
-    uint64_t commit_ms;
+    uint64_t answer_ms[WIRE_PARTITION_COUNT_MAX] = {0};
+    struct pause_order order = {0};
     for (uint32_t i = 0; i < next.record.partition_count; i++) {
         const struct kv_founding founding = kv_founding_in(shape, i);
         next.record.parts[i] = (struct moment_part){0, founding.incarnation, founding.partitions};
         if (consistent_cut_needs(shape, i))
             wire_partitions_add(&calls.partitions, i);
     }
-    const char *problem = probe(admin, &calls, &commit_ms);
+    const char *problem = probe(admin, &calls, answer_ms);
     if (problem != NULL)
         return problem;
-    if (!pause_all(&next, admin, &calls, limit_for(self, commit_ms))) {
-        self->misses += self->misses < MISSES_MAX;
+    raise_times(answer_ms, self->missed_ms);
+    pause_order_plan(&order, &calls.partitions, answer_ms);
+    if (!pause_all(&next, admin, &calls, &order)) {
+        memcpy(self->missed_ms, next.missed_ms, sizeof self->missed_ms);
         return "the partitions do not pause at the same time";
     }
+    memset(next.missed_ms, 0, sizeof next.missed_ms);
+    next.long_pauses = note_length(self, &order.steps[0]);
     problem = mark_learn_shape(admin, shape);
     if (problem == NULL && (shape->orders != orders || !mark_fits(&next.record, shape)))
         problem = "the partitions are changing";

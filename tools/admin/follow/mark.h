@@ -1,8 +1,8 @@
 /* Makes a moment (moments.h): pauses all partitions, reads the clock, and resumes them.
  *
- * The pause holds answers back for about two commits. It begins only after each partition has just
- * taken a command, and each leader ends it after a short limit, should another partition or this
- * program fail amid it. These functions block for a second or two at most. */
+ * The pause begins only after each partition has just taken a command, and at the slowest one
+ * (pause_order.h). Each leader ends it after a short limit, should another partition or this program
+ * fail amid it. These functions block for a few seconds at most. */
 #ifndef MADKV_TOOLS_ADMIN_MARK_H
 #define MADKV_TOOLS_ADMIN_MARK_H
 
@@ -14,7 +14,8 @@ struct mark {
     struct moment_record record;                    /* of the last success */
     wire_time at;                                   /* the same instant by client_clock */
     wire_replica leaders[WIRE_PARTITION_COUNT_MAX]; /* by partition, then */
-    unsigned misses;                                /* pauses in a row that ended too early */
+    uint64_t missed_ms[WIRE_PARTITION_COUNT_MAX];   /* its slowest answer, if the last try failed */
+    unsigned long_pauses;                           /* moments in a row that held clients long */
 };
 
 /* Replaces *shape by the managers' present one. Returns NULL, or what went wrong. */
