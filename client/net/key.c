@@ -23,11 +23,23 @@ void client_key_take(const struct wire_program *program)
     wire_keys_set_default(keys);
 }
 
+/* Links stay as they are: those of a Kubernetes Secret lead into a folder that its next change
+ * removes. Only a name such as /dev/stdin would mean another file to the other program. */
+static bool find_lasting_path(const char *given, char path[PATH_MAX])
+{
+    char folder[PATH_MAX];
+    if (strncmp(given, "/dev/", 5) == 0 || strncmp(given, "/proc/", 6) == 0)
+        return realpath(given, path) != NULL;
+    return given[0] != '/' && realpath(".", folder) != NULL &&
+           snprintf(path, PATH_MAX, "%s/%s", folder, given) < PATH_MAX;
+}
+
 void client_key_export(void)
 {
     char path[PATH_MAX];
-    if (client_key_file != NULL)
-        setenv("MADKV_KEY_FILE", realpath(client_key_file, path) ? path : client_key_file, 1);
+    const char *given = client_key_file;
+    if (given != NULL)
+        setenv("MADKV_KEY_FILE", find_lasting_path(given, path) ? path : given, 1);
 }
 
 void client_key_explain(enum zmtp_refusal refusal, const char *node, const struct wire_keys *keys,
