@@ -10,7 +10,7 @@ x-program: &program
   security_opt: ["no-new-privileges:true"]
   mem_limit: 1g
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
-  environment:
+  environment: &environment
     MADKV_MANAGER_ADDRS: m-0:3666,m-1:3666,m-2:3666
     MADKV_KEY_FILE: /run/secrets/client.key
     MADKV_LOG_FORMAT: time
@@ -77,7 +77,7 @@ services:
       start_period: 10m
     ports: ["127.0.0.1:6379:6379"]
 
-  # It runs once .env says COMPOSE_PROFILES=http.
+  # It runs once COMPOSE_PROFILES in .env has `http`.
   http:
     <<: *program
     profiles: [http]
@@ -91,11 +91,28 @@ services:
       start_period: 10m
     ports: ["127.0.0.1:3680:3680"]
 
+  # A backup that follows the cluster, once COMPOSE_PROFILES has `follow`. Each cluster gets a directory of its own.
+  follow:
+    <<: *program
+    profiles: [follow]
+    restart: unless-stopped
+    hostname: follow # it removes the files of a killed full backup only if that ran on the same host
+    command:
+      - sh
+      - -c
+      - |
+        trap 'exit 0' TERM
+        until id=$$(madkv-admin topology --json | grep -o '"cluster":"[0-9a-f]*' | cut -d '"' -f 4 | grep .); do sleep 1; done
+        exec madkv-admin backup --follow --cluster="$$id" --keep_for="${MOMENTS_KEPT:-7d}" "/backups/moments-$$id"
+    secrets: [{source: admin.key, target: client.key}]
+    volumes: ["backups:/backups"]
+
   # Runs one command with the admin key: docker compose run --rm tools madkv-admin status
   tools:
     <<: *program
     profiles: [tools]
     secrets: [{source: admin.key, target: client.key}]
+    environment: {<<: *environment, TMPDIR: /backups}
     volumes: ["backups:/backups"]
     tmpfs: [/tmp]
 

@@ -5,7 +5,7 @@ import glob
 import os
 import re
 
-from containers.kubernetes_tests import rotate, timed_writes
+from containers.kubernetes_tests import follow_and_restore, rotate, timed_writes
 from containers.page_blocks import FILES, blocks_below
 from containers.runtime import USER, Container, Refused, Runtime, Spec, call
 from harness import TOOL_TIMEOUT_S
@@ -28,7 +28,8 @@ class Compose(Runtime):
     def _read_files(self):
         import yaml  # pylint: disable=import-outside-toplevel  # the first tier lacks it
         if (sources := read(f"{self.folder}/.env") + read(f"{self.folder}/compose.yaml")) != self._sources:
-            text = call("docker-compose", "--profile=tools", "--profile=http", "config", cwd=self.folder)
+            text = call("docker-compose", "--profile=tools", "--profile=http", "--profile=follow", "config",
+                        cwd=self.folder)
             self._file, self._sources = yaml.safe_load(text.replace("$$", "$")), sources
         call("chown", USER, *(path for name in ("keys", "keys/*", "disk/*")
                               for path in glob.glob(f"{self.folder}/{name}")))
@@ -62,7 +63,7 @@ class Compose(Runtime):
             self.running[name], self.started_as[name] = self._start(name), service
 
     def wait_healthy(self, name):
-        check = self.started_as[name]["healthcheck"]["test"][1:]
+        check = self.started_as[name].get("healthcheck", {"test": ["CMD", "true"]})["test"][1:]
         wait_until(f"healthy ({name})", lambda: self.running[name].execute(*check).status == 0)
 
     def _run(self, words):
@@ -75,7 +76,7 @@ class Compose(Runtime):
         if words[0] != "compose":
             return super().docker(words, _given)
         self._read_files()
-        active = {None, *re.findall(r"COMPOSE_PROFILES=(\w+)", read(f"{self.folder}/.env"))}
+        active = {None, *"".join(re.findall(r"COMPOSE_PROFILES=(.*)", read(f"{self.folder}/.env"))).split(",")}
         services = [name for name, service in self._file["services"].items()
                     if service.get("profiles", [None])[0] in active]
         names = [word for word in words[2:] if not word.startswith("-")] or services
@@ -141,3 +142,11 @@ def test_containers_get_a_new_key_a_larger_disk_and_a_backup_from_before(place):
             compose.shell(restore, fails=True)
         compose.shell("docker compose run --rm tools madkv-client put fruit rotten")
         compose.twice(f"BACKUP={backups[0]}\n{restore}")
+
+
+def test_follower_in_a_container_restores_a_moment_and_follows_the_new_cluster(place):
+    with started(place) as compose:
+        compose.follow("HTTP clients")
+        follow_and_restore(compose, "Following the containers", "docker compose run --rm tools ",
+                           blocks_below("Backing up and restoring the containers")[1])
+        require({"http", "follow"} <= compose.running.keys(), "one profile has replaced the other")

@@ -5,6 +5,7 @@ The assumed behaviours, by their pages in Kubernetes' documentation:
 
     StatefulSets            Pods are NAME-0 and so on, with claims TEMPLATE-POD that outlive them. `Parallel` starts all
                             at once. An update replaces them from the highest down, each after the last is ready.
+                            A claim gets the selector's labels.
                             Claim templates cannot change, and a new StatefulSet adopts orphaned pods.
     Jobs                    A finished job keeps its name.
     DNS for Services        A pod is HOST.SERVICE.NAMESPACE.svc.cluster.local; an unready one only with
@@ -37,7 +38,9 @@ def expand(text, env):
 
 
 def selects(selector, item):
-    return selector.items() <= item["metadata"].get("labels", {}).items()
+    """A label without a value selects any value."""
+    labels = item["metadata"].get("labels", {})
+    return all(name in labels and value in ("", labels[name]) for name, value in selector.items())
 
 
 class Pod(Container):
@@ -50,7 +53,8 @@ class Pod(Container):
         volumes = {volume["name"]: self._mount(volume) for volume in self.template["spec"]["volumes"]}
         for claim in owner.get("volumeClaimTemplates", ()):
             called = f"{claim['metadata']['name']}-{name}"
-            cluster.objects.setdefault(("persistentvolumeclaim", called), claim)
+            labels = {**claim["metadata"].get("labels", {}), **owner["selector"]["matchLabels"]}
+            cluster.objects.setdefault(("persistentvolumeclaim", called), {**claim, "metadata": {"labels": labels}})
             volumes[claim["metadata"]["name"]] = self._mount({"persistentVolumeClaim": {"claimName": called}})
         mounts = [word for at in self.container["volumeMounts"] for word in (*volumes[at["name"]], at["mountPath"])]
         env = self._environment()
@@ -124,7 +128,7 @@ class Pod(Container):
     def delete(self):
         if hook := self.container.get("lifecycle"):
             self.execute(*hook["preStop"]["exec"]["command"]).succeeded()
-        if self.spec.command[0].startswith("madkv-"):
+        if self.spec.command[0].startswith("madkv-") or self.container["name"] == "follow":
             require(self.stop() == 0, f"{self.spec.hostname} ended badly: {self.log()}")
         self.stop(signal.SIGKILL)
 
@@ -190,7 +194,7 @@ class Kubernetes(Runtime):
     def _find(self, target, flags):
         """Returns the kinds and names of the objects that a command means."""
         kind, _, only = target.replace("pvc", "persistentvolumeclaim").partition("/")
-        selector = dict([flags["selector"].split("=")]) if "selector" in flags else {}
+        selector = dict([flags["selector"].partition("=")[::2]]) if "selector" in flags else {}
         known = {**self.objects, **{("pod", name): pod.template for name, pod in self.pods.items()}}
         found = [key for key, item in known.items()
                  if key[0] == kind and only in ("", key[1]) and selects(selector, item)]
@@ -218,7 +222,7 @@ class Kubernetes(Runtime):
             self.pods.pop(name).delete()
             return
         del self.objects[key]
-        if flags.get("cascade") != "orphan":
+        if flags.get("cascade") != "orphan" and kind != "poddisruptionbudget":
             at_once(Pod.delete, [self.pods.pop(pod) for pod in self._pods_of(name)])
         if kind == "persistentvolumeclaim":   # a pod that has it mounted keeps it
             shutil.move(self.volume(name, 0), self.place.path(f"deleted.{next(self.numbers)}"))
@@ -227,8 +231,9 @@ class Kubernetes(Runtime):
         match words:
             case ["apply", "-k", folder]:
                 self._apply(folder)
-            case ["delete", target]:
-                at_once(lambda key: self._delete(key, flags), self._find(target, flags))
+            case ["delete", *targets]:
+                at_once(lambda key: self._delete(key, flags),
+                        [key for target in targets for key in self._find(target, flags)])
             case ["patch", target]:
                 (key,) = self._find(target, flags)
                 self.objects[key] = {**self.objects[key], **json.loads(flags["patch"])}

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import time
@@ -13,7 +14,7 @@ from containers.page_blocks import blocks_below
 from harness import say
 from madkv_redis.resp import Said, Speaker
 from lab import cluster as local
-from lab.checks import at_once, at_work, require, wait_until
+from lab.checks import at_once, at_work, poll, require, wait_until
 from lab.guests import python_module
 from lab.processes import execute, read
 from lab.resident import resident
@@ -165,6 +166,68 @@ def test_pods_lose_volumes_get_a_partition_and_all_die(place):
             require(answers == ((200, "ok\n"),) * 2, f"{pod.spec.hostname} is left alone, and answers {answers}")
         kill(cluster, *cluster.pods)
         cluster.reconcile()
+
+
+def sizes(cluster):
+    return {name: item["spec"]["replicas"] for (kind, name), item in cluster.objects.items() if kind == "statefulset"}
+
+
+@pytest.mark.long
+def test_pods_are_resized_by_steps_that_another_apply_keeps(place):
+    grow, shrink = blocks_below("More or fewer replicas")
+    with started(place) as cluster, timed_writes(cluster.managers):
+        for block, count in ((grow, 5), (shrink, 3)):
+            cluster.twice(block)
+            cluster.shell("kubectl apply -k kubernetes")
+            require(sizes(cluster) == {"madkv-m": 3, "madkv-s0": count}, f"the sizes are {sizes(cluster)}")
+            require(f"--server_rf={count}" in cluster.pods["madkv-m-0"].spec.command, "a restore has another size")
+            wait_healthy(cluster, "madkv-admin status")
+        cluster.follow("One more partition")
+        cluster.follow("One partition less")
+        left = [*cluster.objects, *cluster.pods["madkv-m-0"].spec.command]
+        require("madkv-s1" not in str(left), f"s1 is still among {left}")
+        require("expected 1, 3" in cluster.shell("./write-sizes 4", fails=True), "it took an even number")
+
+
+def follow_and_restore(runtime, heading, in_tools, restore):
+    """Undoes a wrong write twice: by its prefix, and by a new cluster. in_tools: runs a command beside the backups."""
+    begin, undo = blocks_below(heading)
+
+    def directories():
+        return re.findall(r"^moments-\w+$", runtime.shell(in_tools + "ls /backups"), re.M)
+
+    def wait_restorable(name):
+        """Waits until that directory has the present. Returns its newest time, in milliseconds."""
+        wanted = time.time() * 1000
+
+        def newest():
+            said = runtime.shell(f"{in_tools}madkv-admin check /backups/{name} --json || true")
+            return max((ms for ms in map(int, re.findall(r'"to_ms":(\d+)', said)) if ms > wanted), default=0)
+        return poll(newest, 120, f"{name} lacks the present", 0.5)
+
+    def require_fruit():
+        require(runtime.shell(in_tools + "madkv-client get fruit") == "apple\n", "the fruit is not back")
+    runtime.twice(begin)
+    (first,) = directories()
+    choice = f"BACKUP={first} UNTIL=@{wait_restorable(first) / 1000:.3f} PREFIX=fruit\n"
+    runtime.shell(in_tools + "madkv-client delete fruit")
+    runtime.twice(choice + undo)
+    require_fruit()
+    runtime.shell(in_tools + "madkv-client put fruit rotten")
+    wait_restorable(first)
+    runtime.shell(choice + restore)
+    require_fruit()
+    (second,) = wait_until("following the new cluster", lambda: set(directories()) - {first})
+    wait_restorable(second)
+
+
+def test_follower_in_a_pod_restores_a_moment_and_follows_the_new_cluster(place):
+    with started(place) as cluster:
+        follow_and_restore(cluster, "A follower", "kubectl exec madkv-follow-0 -- ",
+                           "POD=madkv-follow-0\n" + blocks_below("Restore")[1])
+        before = cluster.pods["madkv-follow-0"]
+        cluster.shell("./restart-pods")
+        require(cluster.pods["madkv-follow-0"] is not before, "a rotation would leave the follower its old key")
 
 
 def require_waits_for_bootstrap(cluster):

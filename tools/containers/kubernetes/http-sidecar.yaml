@@ -2,6 +2,8 @@
 # The Secret `shop` has the application's key file; ../../docs/containers.md has the steps.
 spec:
   template:
+    # The patch puts madkv-http first. So name your own container, or `kubectl logs` and `exec` choose madkv-http.
+    metadata: {annotations: {kubectl.kubernetes.io/default-container: shop}}
     spec:
       containers:
         - name: madkv-http

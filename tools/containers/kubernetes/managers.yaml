@@ -1,4 +1,4 @@
-# The managers. After a resize, update --server_addrs and --server_rf: a restore begins with them.
+# The managers. A restore begins with --server_addrs and --server_rf, so ../write-sizes updates them after a resize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: madkv-m, labels: {madkv: node}}
