@@ -82,6 +82,17 @@ def test_replay_needs_less_room_than_two_copies_and_warns_of_long_logs(place, re
             f"{done}")
 
 
+def test_replay_of_logs_that_overwrite_all_keys_needs_less_room_than_two_copies(place):
+    with place.cluster(1, 1, 1) as cluster:
+        write(cluster, 10_000, 1000)
+        with Follower(place, cluster) as follower:
+            for _ in range(2):
+                write(cluster, 10_000, 1000)
+            follower.catch_up().stop()
+    copy_bytes = os.path.getsize(follower.files("full")[0] + "/partition-0000")
+    require("10000 pairs" in run_with_room(place, replay_of(follower), 1.9 * copy_bytes).succeeded(), "other pairs")
+
+
 def maps_without_read_ahead(replay):
     """Returns true if it sees a replay map a temporary file for random reads."""
     with running([local.program_path("madkv-admin"), *replay]) as process:

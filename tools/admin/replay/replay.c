@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "actors/os/disk.h"
 #include "client/net/clock.h"
 #include "server/machine/kv_machine.h"
 #include "server/store/kv_store.h"
@@ -13,15 +14,19 @@
 enum {
     READER = 200,              /* no replica's number, so the applier treats no call as its own */
     UNSAVED_BYTES = 128 << 20, /* of all replays together, as a machine counts them */
+    ROOM_SHARE = 8,            /* they take at most one such part of the disk's free bytes */
     HISTORY_BYTES = 1 << 16,   /* no watcher reads it */
 };
 
+/* The disk holds saved changes beside the pairs that they replace, until the next merge. */
 void replay_open(struct replay *self, const char *directory, const struct kv_founding *founding,
                  uint32_t sharers)
 {
+    const uint64_t share = disk_free_bytes(directory) / ROOM_SHARE;
+    const size_t unsaved_bytes = share < UNSAVED_BYTES ? (size_t)share : UNSAVED_BYTES;
     *self = (struct replay){.base = scratch_new(directory),
                             .founding = *founding,
-                            .unsaved_bytes_max = UNSAVED_BYTES / sharers};
+                            .unsaved_bytes_max = unsaved_bytes / sharers};
 }
 
 void replay_expect(struct replay *self, const struct smr_totals *totals)
