@@ -542,6 +542,36 @@ struct madkv_lease_view {
 /* Has the library keep *view current while the lease is held. It uses *view until madkv_lease_forget or madkv_close. */
 bool madkv_lease_show(struct madkv *kv, uint64_t lease, struct madkv_lease_view *view);
 
+/* A turn is one wait for a key and one tenure of it, which no handle owns: any client may take each step, and may repeat it.
+ * That suits a server that takes locks for remote callers. Turns share exclusion and queue with all other locks. */
+enum madkv_turn_step {
+    MADKV_TURN_TAKE,   /* as madkv_lease_start; if the turn has the key already, renew it once */
+    MADKV_TURN_CREATE, /* likewise, as madkv_lease_create */
+    MADKV_TURN_END,    /* delete the turn's key, or leave the lock's queue */
+};
+
+struct madkv_turn {
+    const void *id;            /* random, and new for each turn */
+    size_t id_size;            /* its bytes: 16 to 255 */
+    enum madkv_turn_step step; /* what to do */
+};
+
+/* Begins a lease that takes one step. The handle neither renews nor deletes its key, so forget the lease as soon as it is
+ *
+ *     HELD      the turn has the key for valid_ms
+ *     FAILED    with MADKV_LATE it keeps its place in the queue, and the next step should follow at once
+ *     LOST      the turn is over; the service remembers that for a minute
+ *     RELEASED  by MADKV_TURN_END; was_held: it has deleted the key
+ *
+ * All steps and renewals of a turn need the same TTL. The id finds a key that is no lock only for a minute after it was taken. */
+enum madkv_outcome madkv_lease_start_turn(struct madkv *kv, const struct madkv_leasing *what, const struct madkv_turn *turn,
+                                          uint64_t *lease);
+/* As madkv_start_check, below: if the key's version is `token`, its TTL begins anew. Like an automatic renewal that is no write.
+ * The result's item has the token from now on, which differs only at servers before 0.4.0. Rely on the key for nine tenths of
+ * the TTL, counted from before this call. */
+enum madkv_outcome madkv_start_renewal(struct madkv *kv, const void *key, size_t key_size, uint64_t token, uint64_t ttl_ms,
+                                       uint64_t *call);
+
 /* Blocks like madkv_lock_acquire, but can also take a lease, or name the holder. Use madkv_lock_renew and
  * madkv_lock_release on the result. */
 enum madkv_outcome madkv_lock_acquire_with(struct madkv *kv, const struct madkv_leasing *what, struct madkv_lock **lock);

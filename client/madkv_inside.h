@@ -82,8 +82,10 @@ enum leases_kind {
     LEASES_REPORTED, /* of madkv_lease_start */
     LEASES_CLAIM,    /* of madkv_lease_create */
 };
+/* turn: NULL for a lease that works for itself. */
 enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *what,
-                                enum leases_kind kind, uint64_t *number);
+                                enum leases_kind kind, const struct madkv_turn *turn,
+                                uint64_t *number);
 /* Passes on the renewer's notices and its failure. */
 void leases_hear(struct madkv *kv);
 /* The program waits in the library, so its manual leases go on. A held lock of madkv_lock_acquire does not. */

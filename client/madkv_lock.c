@@ -66,7 +66,7 @@ static enum madkv_outcome acquire(struct madkv *kv, const struct madkv_leasing *
 {
     struct madkv_lease_status status;
     uint64_t number;
-    enum madkv_outcome outcome = leases_start(kv, what, LEASES_BLOCKING, &number);
+    enum madkv_outcome outcome = leases_start(kv, what, LEASES_BLOCKING, NULL, &number);
     if (outcome != MADKV_OK)
         return outcome;
     outcome = await_decision(kv, number, &status) ? status.outcome : MADKV_HUNG_UP;

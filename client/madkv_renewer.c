@@ -62,11 +62,12 @@ static void tell_of_key(struct renewer *self, const struct lease *lease, const c
     keep_notice(self, line);
 }
 
-/* Says once whom a waiter waits for. Returns when that is due. */
+/* Says once whom a waiter waits for, unless it waits for a remote caller. Returns when that is due. */
 static wire_time tell_blocker(struct renewer *self, struct renewed *one, wire_time now)
 {
     const struct lease *lease = one->lease;
-    if (one->has_said || lease->state != LEASE_WAITING || lease->watched.size == 0)
+    if (one->has_said || lease->state != LEASE_WAITING || lease->watched.size == 0 ||
+        lease->config.turn != LEASE_NO_TURN)
         return WIRE_NEVER;
     if (now < lease->began + NOTICE_AFTER)
         return lease->began + NOTICE_AFTER;

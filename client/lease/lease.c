@@ -17,10 +17,17 @@ enum {
 #define LEAVE_TIME (250 * WIRE_MS)       /* a failure is told after the deletes, or after this */
 #define ENTRY_TTL_MAX (10 * WIRE_SECOND) /* a dead waiter delays the others no longer */
 #define WATCH_AFTER (100 * WIRE_MS)      /* a shorter turn is not worth a watch */
+#define RECORD_TTL (60 * WIRE_SECOND)    /* a turn's record outlasts its last write so long */
+#define USED "used"                      /* the record of a turn that waits no more */
 
 static wire_time later(wire_time one, wire_time other)
 {
     return one > other ? one : other;
+}
+
+static bool is_turn(const struct lease *self)
+{
+    return self->config.turn != LEASE_NO_TURN;
 }
 
 static wire_time timeout_or_never(const struct lease *self)
@@ -46,6 +53,8 @@ static wire_time wait_end(const struct lease *self)
 /* When a waiting lease gives up a call that has no answer. */
 static wire_time answer_end(const struct lease *self)
 {
+    if (is_turn(self) && self->config.wait > 0 && self->config.wait != WIRE_NEVER)
+        return wait_end(self) + ANSWER_TIME_MIN; /* its waits end often, and should end clearly */
     if (self->config.wait > 0)
         return later(wait_end(self), self->began + ANSWER_TIME_MIN);
     return self->began + one_try_time(self);
@@ -65,7 +74,7 @@ static wire_time renewal_due(const struct lease *self)
 {
     const bool is_calm = lease_is_written(self) && self->seen <= self->version;
     const wire_time pause = is_calm ? self->config.ttl / RENEWALS_PER_TTL : 0;
-    return later(self->renewed + pause, self->not_before);
+    return is_turn(self) ? WIRE_NEVER : later(self->renewed + pause, self->not_before);
 }
 
 bool lease_is_written(const struct lease *self)
@@ -75,8 +84,8 @@ bool lease_is_written(const struct lease *self)
 
 bool lease_is_clean(const struct lease *self)
 {
-    return self->state >= LEASE_ENDING && self->flight == LEASE_IDLE && !self->may_have_key &&
-           self->entry.size == 0;
+    return self->state >= LEASE_ENDING && self->flight == LEASE_IDLE &&
+           (is_turn(self) || (!self->may_have_key && self->entry.size == 0));
 }
 
 struct span lease_holder(struct span value)
@@ -114,6 +123,10 @@ struct lease *lease_new(const struct lease_config *config, wire_time now)
         queue_end(config->key, &self->end);
     }
     begin_anew(self);
+    if (is_turn(self)) {
+        queue_record(config->key, config->seed, &self->record);
+        self->next = LEASE_FIND;
+    }
     return self;
 }
 
@@ -166,13 +179,13 @@ bool lease_release(struct lease *self, wire_time now)
         return false;
     check_validity(self, now);
     const wire_time patience = later(lease_valid_until(self) - now, ANSWER_TIME_MIN);
-    self->was_held = self->state == LEASE_HELD;
+    self->was_held = self->state == LEASE_HELD && !is_turn(self);
     self->is_left = self->may_have_key;
     become_ending(self, LEASE_RELEASED,
                   now + (self->state == LEASE_WAITING
                              ? LEAVE_TIME
                              : wire_time_min(patience, one_try_time(self))));
-    if (self->config.is_lock)
+    if (self->config.is_lock || is_turn(self))
         return self->flight != LEASE_IDLE;
     return self->flight == LEASE_TAKE && !self->config.is_claim; /* else it needs the answer */
 }
@@ -193,11 +206,12 @@ void lease_see(struct lease *self, wire_time now, bool is_there, uint64_t versio
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
-/* A lock's value is unique. Another lease's is not, so its version has to tell. */
+/* A lock's value is unique. Another lease's is not, so its version has to tell. So it has in a turn,
+ * whose leases may name the holder differently. */
 static struct wire_guard own_guard(const struct lease *self)
 {
     struct wire_guard guard = {.kind = WIRE_GUARD_VALUE, .key = queue_span(&self->key)};
-    if (self->config.is_lock) {
+    if (self->config.is_lock && !is_turn(self)) {
         guard.value = wire_writer_span(&self->value);
     } else {
         guard.kind = WIRE_GUARD_VERSION;
@@ -248,14 +262,46 @@ static void fill_check(const struct lease *self, enum lease_step step, struct wi
         add_effect(check, WIRE_EFFECT_DELETE, &self->key);
 }
 
+/* Adds what a turn needs beside the rest of the step. */
+static void fill_turn(const struct lease *self, enum lease_step step, struct wire_check *check)
+{
+    const struct span record = queue_span(&self->record), entry = queue_span(&self->entry);
+    if (step == LEASE_FIND) {
+        add_effect(check, WIRE_EFFECT_GET, &self->key);
+        add_effect(check, WIRE_EFFECT_GET, &self->record);
+    }
+    if (step == LEASE_FINISH && self->may_have_key) {
+        check->guards[check->guard_count++] = own_guard(self);
+        add_effect(check, WIRE_EFFECT_DELETE, &self->key);
+    }
+    if (step == LEASE_FINISH)
+        add_effect(check, WIRE_EFFECT_DELETE, &self->entry);
+    if (step != LEASE_JOIN && step != LEASE_TAKE && step != LEASE_FINISH)
+        return;
+    struct wire_guard same = {.kind = WIRE_GUARD_ABSENT, .key = record};
+    if (self->has_record) {
+        same.kind = WIRE_GUARD_VALUE;
+        same.value = entry.size > 0 ? entry : span_text(USED);
+    }
+    check->guards[check->guard_count++] = same;
+    check->effects[check->effect_count++] =
+        (struct wire_effect){.kind = WIRE_EFFECT_PUT,
+                             .key = record,
+                             .value = step == LEASE_JOIN ? entry : span_text(USED),
+                             .life = RECORD_TTL / WIRE_MS};
+}
+
 static struct client_call check_call(const struct lease *self, enum lease_step step,
                                      struct wire_writer *body)
 {
     struct wire_check check;
     fill_check(self, step, &check);
+    if (is_turn(self))
+        fill_turn(self, step, &check);
     wire_writer_clear(body);
     wire_check_encode(&check, body);
-    struct client_call call = {.op = step == LEASE_LOOK ? WIRE_KV_LOOK : WIRE_KV_CHECK,
+    const bool only_reads = step == LEASE_LOOK || step == LEASE_FIND;
+    struct client_call call = {.op = only_reads ? WIRE_KV_LOOK : WIRE_KV_CHECK,
                                .value = wire_writer_span(body),
                                .unordered = true};
     wire_check_key(&check, 0, &call.key);
@@ -459,7 +505,7 @@ static void on_written(struct lease *self, wire_time now, const struct wire_item
         return;
     /* An answer that waited for an election has used up much of the TTL. */
     self->next = LEASE_RENEW;
-    self->watch_from = now + WATCH_AFTER;
+    self->watch_from = is_turn(self) ? WIRE_NEVER : now + WATCH_AFTER;
     if (now <= self->renewed + self->config.ttl / 2)
         self->state = LEASE_HELD;
 }
@@ -521,17 +567,76 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
     /* As by a restore. A waiter may repeat any step, but a claim would find its own key. */
     if (done->reason == CLIENT_REASON_MOVED && !self->config.is_claim) {
         begin_anew(self);
+        self->next = is_turn(self) ? LEASE_FIND : self->next;
         return;
     }
     self->outcome = done->outcome;
     self->reason = done->reason;
     buf_unref(&self->denial);
     self->denial = buf_ref(done->result);
-    if (self->blocker[0] != '\0' && now >= wait_end(self))
+    if (self->blocker[0] != '\0' && now >= wait_end(self) && !(is_turn(self) && self->may_have_key))
         fail_late(self, now);
     else
         become_ending(self, LEASE_FAILED, now + LEAVE_TIME);
 }
+
+/* --- answers in a turn ------------------------------------------------------------------------ */
+
+static bool is_own_lock(const struct lease *self, const struct wire_item *lock)
+{
+    const struct span own = wire_writer_span(&self->value), found = lock->value;
+    return lock->found && found.size > RANDOM_DIGITS &&
+           memcmp(found.data + found.size - RANDOM_DIGITS, own.data + own.size - RANDOM_DIGITS,
+                  RANDOM_DIGITS) == 0;
+}
+
+static void on_find(struct lease *self, wire_time now, const struct wire_item *key,
+                    const struct wire_item *record)
+{
+    const bool waits = record->found && queue_ticket(queue_span(&self->key), record->value) != 0;
+    queue_key_set(&self->entry, waits ? record->value : span_text(""));
+    self->has_record = record->found;
+    self->version = key->version;
+    self->may_have_key = self->config.is_lock
+                             ? is_own_lock(self, key)
+                             : key->found && record->found && key->version == record->version;
+    begin_anew(self);
+    if (self->config.turn == LEASE_TURN_END) {
+        self->next = LEASE_FINISH;
+    } else if (self->may_have_key) {
+        self->values_written = self->values;
+        self->next = LEASE_RENEW;
+    } else if (waits) {
+        self->next = LEASE_JOIN;
+    } else if (record->found) {
+        become_lost(self);
+    } else if (self->config.is_claim && key->found) {
+        fail_late(self, now);
+    }
+}
+
+/* Returns false if the answer also means what it means to any lease. */
+static bool on_turn(struct lease *self, wire_time now, enum lease_step step, bool is_done,
+                    const struct wire_item items[2])
+{
+    if (self->state != LEASE_WAITING)
+        return true;
+    if (!is_done || (step == LEASE_LOOK && is_own_lock(self, &items[0]))) {
+        self->next = LEASE_FIND; /* a rival was quicker, or another lease of this turn */
+    } else if (step == LEASE_FIND) {
+        on_find(self, now, &items[0], &items[1]);
+    } else if (step == LEASE_FINISH) {
+        self->was_held = self->may_have_key;
+        become_ending(self, LEASE_RELEASED, now);
+    } else {
+        self->has_record |= step == LEASE_JOIN || step == LEASE_TAKE;
+        self->token = step == LEASE_RENEW ? items[0].version : self->token;
+        return false;
+    }
+    return true;
+}
+
+/* --- all answers ------------------------------------------------------------------------------ */
 
 static void on_check(struct lease *self, wire_time now, enum lease_step step, struct span answer)
 {
@@ -542,6 +647,8 @@ static void on_check(struct lease *self, wire_time now, enum lease_step step, st
     if (wire_checked_next(&items, &first))
         wire_checked_next(&items, &second);
     const bool is_done = outcome == WIRE_CHECK_HELD;
+    if (is_turn(self) && on_turn(self, now, step, is_done, (struct wire_item[]){first, second}))
+        return;
     if (step == LEASE_LOOK && self->state == LEASE_WAITING)
         on_look(self, now, &first, &second);
     else if (step == LEASE_JOIN && self->state == LEASE_WAITING)

@@ -16,7 +16,17 @@
  * it: the answer tells.
  *
  * A lease has one call in flight at most. It deletes each key that it may have written, also after
- * an unknown outcome, and also after it has reported its end. */
+ * an unknown outcome, and also after it has reported its end.
+ *
+ * A *turn* is one wait and one tenure with an id. Any number of leases may serve it, in any clients
+ * and at the same time. Such a lease cannot know who relies on the key, so it renews nothing once it
+ * is held, and deletes nothing unless it is made to end the turn. The leases of a turn agree by its
+ * *record*, a key in the same hash slot. Each of their writes is guarded by the record, and sets it:
+ *
+ *     absent --> the key of the waiter's entry --> "used": the turn has got the key, or has ended
+ *
+ * So a turn has one entry, and takes the key once. A lock is the turn's if its value ends with the
+ * id. Another key is if it has the record's version, since one command wrote both. */
 #ifndef MADKV_CLIENT_LEASE_H
 #define MADKV_CLIENT_LEASE_H
 
@@ -25,6 +35,12 @@
 
 enum {
     LEASE_HOLDER_BYTES_MAX = 255, /* the longest name of a holder */
+};
+
+enum lease_turn {
+    LEASE_NO_TURN,   /* the lease works for itself */
+    LEASE_TURN_TAKE, /* it gets the key for a turn, or renews it once; LOST if the turn is over */
+    LEASE_TURN_END,  /* it deletes a turn's key or entry, and is RELEASED then */
 };
 
 struct lease_config {
@@ -37,7 +53,9 @@ struct lease_config {
     wire_time wait;    /* time limit for getting the key; WIRE_NEVER: none; 0: one try */
     wire_time timeout; /* time limit of each call until then; 0: none */
     uint32_t arrival;  /* a number that rises with each lease of a client */
-    uint64_t seed[2];  /* random bits */
+    uint64_t seed[2];  /* random bits; of a turn: its id */
+
+    enum lease_turn turn; /* what it does for a turn; only a lease without one may be manual */
 };
 
 enum lease_state {
@@ -59,6 +77,8 @@ enum lease_step {
     LEASE_RENEW,  /* set the key's TTL, and a new value if there is one */
     LEASE_DELETE, /* delete the key */
     LEASE_LEAVE,  /* delete the entry */
+    LEASE_FIND,   /* read the key and the turn's record */
+    LEASE_FINISH, /* delete the turn's key or entry */
 };
 
 /* The owner may read any field. The first group holds what users see. */
@@ -103,6 +123,8 @@ struct lease {
     wire_time entry_renewed;  /* when its last write was sent */
     struct queue_key ahead;   /* the entry just ahead, by the last scan */
     struct queue_key skipped; /* the scan goes on behind this key, which is no waiter's */
+    struct queue_key record;  /* the key of the turn's record; size 0: there is no turn */
+    bool has_record;          /* that key exists, by the last answer */
 };
 
 struct lease *lease_new(const struct lease_config *config, wire_time now);

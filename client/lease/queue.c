@@ -76,6 +76,14 @@ void queue_entry(struct span name, uint64_t ticket, uint32_t arrival, struct wir
     add_salt(entry, name, wire_random_next(random));
 }
 
+void queue_record(struct span name, const uint64_t id[2], struct queue_key *record)
+{
+    queue_stem(name, record);
+    add(record, span_text("~"));
+    add_hex(record, id[0], HASH_DIGITS);
+    add_salt(record, name, id[1]);
+}
+
 uint64_t queue_ticket(struct span name, struct span key)
 {
     struct queue_key stem;

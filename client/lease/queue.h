@@ -8,6 +8,9 @@
  * a client, and else by chance. Both numbers are inverted, so the next key after an entry is the
  * waiter just ahead, and the first key after the stem is the last waiter.
  *
+ * The record of a turn (lease.h) is the stem, a '~', 16 digits of its id, and a salt. It lies behind
+ * all entries, so no waiter reads it.
+ *
  * The salt puts each key into the hash slot of the lock, with and without hash tags. So a lock and
  * its queue need one partition, and stay together when slots move. Pure; any thread. */
 #ifndef MADKV_CLIENT_LEASE_QUEUE_H
@@ -38,6 +41,8 @@ void queue_end(struct span name, struct queue_key *end);
 /* Makes the key of a new entry in the lock's queue. */
 void queue_entry(struct span name, uint64_t ticket, uint32_t arrival, struct wire_random *random,
                  struct queue_key *entry);
+/* Makes the key of the record of the turn with that id. */
+void queue_record(struct span name, const uint64_t id[2], struct queue_key *record);
 /* Returns the ticket of an entry; 0 if the key is no entry of this lock. */
 uint64_t queue_ticket(struct span name, struct span key);
 

@@ -12,6 +12,9 @@ LEASE_MUTANTS: list[tuple[str, ...]] = [
         ("a holder ignores its watch", " && self->seen <= self->version", ""),
         ("an entry has the lock's TTL", "wire_time_min(self->config.ttl, ENTRY_TTL_MAX)", "self->config.ttl"),
         ("a claim overwrites", "(self->config.is_lock || self->config.is_claim)", "self->config.is_lock"),
+        ("a turn's writes ignore its record", "    check->guards[check->guard_count++] = same;\n", "    (void)same;\n"),
+        ("a turn that is over takes the key again", "    } else if (record->found) {", "    } else if (false) {"),
+        ("a turn takes up a rival's lease", " && key->version == record->version", ""),
     ]
 ] + [("renewals: " + name, *rest) for name, *rest in [
     ("no feature is needed", "server/machine/kv_check.c", "(store->features & WIRE_FEATURE_RENEWALS) == 0 || ", "",

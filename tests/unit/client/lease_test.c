@@ -7,7 +7,7 @@
 #include "wire/base/slots.h"
 #include "wire/kv/check.h"
 
-enum { CLIENTS_MAX = 100, PAIRS_MAX = CLIENTS_MAX + 8, VALUE_BYTES = 48 };
+enum { CLIENTS_MAX = 100, PAIRS_MAX = CLIENTS_MAX + 8, VALUE_BYTES = 64 };
 #define TTL (2 * WIRE_SECOND)
 
 struct pair {
@@ -29,6 +29,8 @@ struct client {
     wire_time answered_at;   /* when its answer arrives, or WIRE_NEVER */
     wire_time joined;        /* when its entry was first written; 0: it was not */
     bool has_held;           /* it got the key */
+    uint64_t id;             /* of the turn that it serves; 0: none */
+    bool ends_turn;          /* it ends that turn, instead of taking the key */
 };
 
 struct model {
@@ -100,10 +102,10 @@ static void apply_check(struct model *self, struct span body, struct wire_writer
     struct wire_check check;
     assert(wire_check_decode(body, &check) == WIRE_OK);
     self->commands += wire_check_changes(&check);
-    if (check.guard_count > 0) {
-        const struct wire_item item = item_of(self, find(self, check.guards[0].key));
-        if (!wire_guard_holds(&check.guards[0], &item)) {
-            wire_checked_begin(out, WIRE_CHECK_NOT_HELD, 0, 1);
+    for (size_t i = 0; i < check.guard_count; i++) {
+        const struct wire_item item = item_of(self, find(self, check.guards[i].key));
+        if (!wire_guard_holds(&check.guards[i], &item)) {
+            wire_checked_begin(out, WIRE_CHECK_NOT_HELD, i, 1);
             wire_checked_add(out, &item);
             return;
         }
@@ -185,7 +187,7 @@ static void send_call(struct model *self, struct client *client)
 static void begin(struct model *self, struct client *client)
 {
     const bool has_limit = self->has_faults && draw(self, 3) == 0;
-    const struct lease_config config = {
+    struct lease_config config = {
         .key = self->name,
         .value = span_text(self->is_lock ? "web-3" : "same for all"),
         .is_lock = self->is_lock,
@@ -193,6 +195,11 @@ static void begin(struct model *self, struct client *client)
         .ttl = self->ttl,
         .wait = has_limit ? draw(self, 3) * draw(self, TTL) : WIRE_NEVER,
         .seed = {wire_random_next(&self->random), wire_random_next(&self->random)}};
+    if (client->id != 0) {
+        config.turn = client->ends_turn ? LEASE_TURN_END : LEASE_TURN_TAKE;
+        config.seed[0] = config.seed[1] = client->id;
+        config.arrival = (uint32_t)(client - self->clients);
+    }
     client->lease = lease_new(&config, self->now);
     client->begins = client->applied_at = client->answered_at = WIRE_NEVER;
     client->leaves =
@@ -212,7 +219,7 @@ static void note_turn(struct model *self, struct client *client)
     client->has_held = true;
     client->leaves = self->now + draw(self, self->has_faults ? TTL : WIRE_MS);
     self->turns++;
-    if (!self->is_lock)
+    if (!self->is_lock || client->id != 0)
         return;
     ck_assert_uint_gt(client->lease->token, self->token);
     self->token = client->lease->token;
@@ -229,6 +236,15 @@ static void leave(struct model *self, struct client *client)
     } else if (lease_release(client->lease, self->now)) {
         fail_call(client, self->now);
     }
+}
+
+/* Returns true if a client has begun to end the turn that this one serves. */
+static bool is_ended(const struct model *self, const struct client *client)
+{
+    for (const struct client *one = self->clients; one < self->clients + self->client_count; one++)
+        if (one->id == client->id && one->ends_turn && one->begins == WIRE_NEVER)
+            return true;
+    return false;
 }
 
 /* Returns when the client has to be looked at next. */
@@ -250,10 +266,11 @@ static wire_time step(struct model *self, struct client *client)
     }
     if (lease_advance(lease, self->now, &client->body, &client->call))
         send_call(self, client);
-    if (lease->state == LEASE_HELD && self->is_lock) /* so no other client holds it */
+    if (lease->state == LEASE_HELD && self->is_lock && !is_ended(self, client)) /* nobody else */
         assert(
             span_equal(span_text(find(self, self->name)->value), wire_writer_span(&lease->value)));
-    if (lease->state == LEASE_HELD && self->is_claim && self->keeps_versions)
+    if (lease->state == LEASE_HELD && self->is_claim && self->keeps_versions &&
+        !is_ended(self, client))
         assert(find(self, self->name)->version == lease->token);
     if ((lease->state == LEASE_HELD || lease->state == LEASE_LOST) && !client->has_held)
         note_turn(self, client);
@@ -319,7 +336,7 @@ static void model_end(struct model *self)
         if (one->lease == NULL)
             continue;
         ck_assert(one->lease->state > LEASE_ENDING && lease_is_clean(one->lease));
-        for (size_t i = 0; i < self->pair_count && self->is_lock; i++)
+        for (size_t i = 0; i < self->pair_count && self->is_lock && one->id == 0; i++)
             assert(
                 !is_there(self, &self->pairs[i]) ||
                 !span_equal(span_text(self->pairs[i].value), wire_writer_span(&one->lease->value)));
@@ -356,6 +373,35 @@ TEST(test_lock_has_one_holder_and_leaves_no_key_whatever_fails)
         model_end(model);
     }
     ck_assert_uint_gt(turns, 600);
+}
+
+/* Four leases serve each of three turns, beside two clients without one. */
+TEST(test_turn_takes_its_key_once_whichever_leases_serve_it)
+{
+    size_t repeats = 0, releases = 0;
+    for (uint64_t seed = 0; seed < 150; seed++) {
+        struct model *model = model_new(seed, 14, seed % 2 == 0 ? TTL : WIRE_MS);
+        uint64_t tokens[4] = {0};
+        model->has_faults = true;
+        model->is_lock = seed % 5 > 1;
+        model->is_claim = seed % 5 == 1;
+        for (size_t i = 0; i < 12; i++)
+            model->clients[i].id = 1 + i % 3;
+        model->clients[0].ends_turn = true;
+        run(model);
+        for (struct client *one = model->clients; one < model->clients + 12; one++) {
+            const uint64_t token = one->lease->token;
+            releases += one->lease->was_held;
+            if (token == 0 || !model->keeps_versions)
+                continue;
+            ck_assert(tokens[one->id] == 0 || tokens[one->id] == token);
+            repeats += tokens[one->id] != 0;
+            tokens[one->id] = token;
+        }
+        ck_assert(tokens[2] == 0 || tokens[2] != tokens[3]);
+        model_end(model);
+    }
+    ck_assert(repeats > 100 && releases > 10);
 }
 
 TEST(test_dead_waiters_delay_the_others_by_one_ttl_together)
