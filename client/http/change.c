@@ -176,10 +176,8 @@ static bool add_fence(struct running *self, struct change *whole)
     if (lock.data == NULL || token.data == NULL)
         return request_refuse(request, REFUSAL_INVALID,
                               "given only one of lock and token, expected both");
-    if (!digits_read(token, &fence.version))
-        return request_refuse(request, REFUSAL_INVALID,
-                              "token: given '%.40s', expected the digits of a fencing token",
-                              (const char *)token.data);
+    if (!request_token(request, &fence.version))
+        return false;
     whole->guards[whole->guard_count++] = fence;
     self->has_fence = true;
     return true;

@@ -22,14 +22,6 @@ struct hold {
     LIST_ENTRY(hold) link;      /* in front->holds */
 };
 
-static struct madkv_lease_status status_of(const struct hold *self)
-{
-    struct madkv_lease_status status;
-    if (!madkv_lease_status(self->ticket.kv, self->ticket.number, &status))
-        store_survive(MADKV_HUNG_UP); /* the lease exists, so memory has run out */
-    return status;
-}
-
 /* The library's news of the release drop the ticket. Until then the program waits before it ends.
  */
 static void release(struct hold *self)
@@ -63,7 +55,7 @@ static void fill(void *owner)
         return;
     self->has_news = false;
     const int64_t before_ms = loop_now_ms();
-    const struct madkv_lease_status status = status_of(self);
+    const struct madkv_lease_status status = store_lease_status(&self->ticket);
     if (status.state != MADKV_LEASE_HELD)
         return;
     json_t *data = json_object();
@@ -97,7 +89,7 @@ static void report_end(struct hold *self, const struct madkv_lease_status *statu
 static void hear(void *owner, const struct madkv_result *result)
 {
     struct hold *self = owner;
-    const struct madkv_lease_status status = status_of(self);
+    const struct madkv_lease_status status = store_lease_status(&self->ticket);
     (void)result;
     if (status.state == MADKV_LEASE_WAITING || status.state == MADKV_LEASE_ENDING)
         return;
@@ -164,14 +156,8 @@ static void limit_silence(const struct request *request, int64_t ttl_ms)
 /* Completes `what` from the request, and begins it. Returns false if it has refused. */
 static bool begin(struct request *request, struct madkv_leasing what, bool must_be_absent)
 {
-    int64_t ttl_ms = MADKV_LOCK_TTL_MS;
-    if (!request_number(request, PARAMETER_TTL_MS, MADKV_LOCK_TTL_MS_MIN, TTL_MS_MAX, &ttl_ms))
+    if (!request_leasing(request, &what))
         return false;
-    what.key = request->key.data;
-    what.key_size = request->key.size;
-    what.value = request->body.data;
-    what.value_size = request->body.size;
-    what.ttl_ms = (uint64_t)ttl_ms;
     struct hold *self = wire_alloc(sizeof *self);
     struct store_ticket *ticket = &self->ticket;
     *self = (struct hold){.request = request,
@@ -183,7 +169,7 @@ static bool begin(struct request *request, struct madkv_leasing what, bool must_
     request->charged = 0;
     request->hooks = &HOOKS;
     request->owner = self;
-    limit_silence(request, ttl_ms);
+    limit_silence(request, (int64_t)what.ttl_ms);
     return request_choose(request, ticket) &&
            request_expect(request, ticket,
                           (must_be_absent ? madkv_lease_create
@@ -205,12 +191,9 @@ void hold_lock(struct request *request)
 
 void hold_lease(struct request *request)
 {
-    const char *none_match = request_header(request, "If-None-Match");
-    if (none_match != NULL && strcmp(none_match, "*") != 0)
-        request_refuse(request, REFUSAL_INVALID, "If-None-Match: given '%.40s', expected *",
-                       none_match);
-    else
-        begin(request, (struct madkv_leasing){0}, none_match != NULL);
+    bool must_be_absent;
+    if (request_absence(request, &must_be_absent))
+        begin(request, (struct madkv_leasing){0}, must_be_absent);
 }
 
 void holds_expire(struct front *front, int64_t now_ms)

@@ -110,13 +110,11 @@ void keys_probe(struct request *request)
 static bool add_conditions(struct request *request, struct change *change)
 {
     const char *match = request_header(request, "If-Match");
-    const char *none_match = request_header(request, "If-None-Match");
+    bool must_be_absent;
     struct madkv_guard guard = {.key = request->key.data, .key_size = request->key.size};
-    if (none_match != NULL) {
-        if (strcmp(none_match, "*") != 0)
-            return request_refuse(request, REFUSAL_INVALID,
-                                  "If-None-Match: given '%.40s', expected * in a write",
-                                  none_match);
+    if (!request_absence(request, &must_be_absent))
+        return false;
+    if (must_be_absent) {
         guard.kind = MADKV_ABSENT;
         change->guards[change->guard_count++] = guard;
     }

@@ -170,6 +170,49 @@ paths:
 
   /v1/locks/{key}:
     parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    put:
+      operationId: takeLock
+      summary: With id it takes the lock, and with token it renews it. Each may be repeated.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/own_token"
+        - $ref: "#/components/parameters/turn_ttl_ms"
+        - name: wait_ms
+          in: query
+          description: With id, waits so long before a 409; without it, tries once. A repeat keeps the place in the queue.
+          schema: {type: integer, minimum: 0, maximum: 30000}
+      requestBody: {description: "With id, the holder's name, at most 255 bytes.", content: {application/octet-stream: {}}}
+      responses: &taken
+        "200":
+          description: The client has the key.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, token, deadline_ms]
+                additionalProperties: false
+                properties:
+                  outcome: {const: applied}
+                  token: {$ref: "#/components/schemas/digits"}
+                  deadline_ms: {type: integer, format: int64, description: The client may rely on the key so long after it sent the request.}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
+    delete:
+      operationId: releaseLock
+      summary: Releases the lock of a token or an id, or takes an id out of the queue.
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/own_token"}]
+      responses: &released
+        "200":
+          description: The turn is over. "found" says whether it had the key until this request.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, found]
+                additionalProperties: false
+                properties: {outcome: {const: applied}, found: {type: boolean}}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
     post:
       operationId: lock
       summary: Waits for the lock, and holds it until the client closes the connection.
@@ -212,13 +255,27 @@ paths:
         5XX: {$ref: "#/components/responses/refusal"}
 
   /v1/leases/{key}:
+    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    put:
+      operationId: takeLease
+      summary: With id it sets the key to the body, and with token it renews it. Each may be repeated.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/own_token"
+        - $ref: "#/components/parameters/turn_ttl_ms"
+        - $ref: "#/components/parameters/If-None-Match"
+      requestBody: {description: "With id, at most 1 MiB.", content: {application/octet-stream: {}}}
+      responses: *taken
+    delete:
+      operationId: releaseLease
+      summary: Removes the key of a token or an id.
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/own_token"}]
+      responses: *released
     post:
       operationId: lease
       summary: Keeps a key at the body's value until the client closes the connection, and then removes it.
       parameters:
-        - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/hold_ttl_ms"
-        - $ref: "#/components/parameters/timeout_ms"
         - $ref: "#/components/parameters/If-None-Match"
       requestBody: {description: At most 1 MiB., content: {application/octet-stream: {}}}
       responses: *held
@@ -256,6 +313,13 @@ components:
       in: query
       description: The key expires so long after its last renewal.
       schema: {type: integer, format: int64, minimum: 100, default: 10000}
+    turn_ttl_ms:
+      name: ttl_ms
+      in: query
+      description: The key expires so long after its last renewal; by default 10000. A renewal needs it, and it must stay the same.
+      schema: {type: integer, format: int64, minimum: 100}
+    id: {name: id, in: query, description: "Random, and new for each turn.", schema: {type: string, minLength: 16, maxLength: 255}}
+    own_token: {name: token, in: query, description: The token of the last reply., schema: {$ref: "#/components/schemas/digits"}}
     timeout_ms: {name: timeout_ms, in: query, description: Overrides --timeout., schema: {type: integer, minimum: 1, maximum: 3600000}}
     lock: {name: lock, in: query, description: The lock or leased key that fences this write., schema: {type: string}}
     token: {name: token, in: query, description: Its fencing token., schema: {$ref: "#/components/schemas/digits"}}
@@ -308,8 +372,8 @@ components:
       properties:
         outcome: {enum: [not_applied, unknown, applied]}
         error:
-          enum: [invalid, unauthorized, forbidden, not_found, method, fenced, taken, no_number, condition, too_large, key_reused,
-                 refused, busy, unavailable, no_answer, results_lost]
+          enum: [invalid, unauthorized, forbidden, not_found, method, fenced, taken, lost, no_number, condition, too_large,
+                 key_reused, refused, busy, unavailable, no_answer, results_lost]
         message: {type: string}
         which: {type: integer, description: "The index of a transaction's condition or operation that failed, from 0."}
     transaction:

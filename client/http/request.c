@@ -13,14 +13,23 @@ enum {
 };
 
 const char *const PARAMETER_NAMES[PARAMETERS] = {
-    [PARAMETER_AFTER] = "after",     [PARAMETER_BY] = "by",
-    [PARAMETER_FROM] = "from",       [PARAMETER_FROM_NOW] = "from_now",
-    [PARAMETER_KEY] = "key",         [PARAMETER_KEYS_ONLY] = "keys_only",
-    [PARAMETER_LIMIT] = "limit",     [PARAMETER_LOCK] = "lock",
-    [PARAMETER_PLACE] = "place",     [PARAMETER_PREFIX] = "prefix",
-    [PARAMETER_REVERSE] = "reverse", [PARAMETER_TIMEOUT_MS] = "timeout_ms",
-    [PARAMETER_TO] = "to",           [PARAMETER_TOKEN] = "token",
-    [PARAMETER_TTL_MS] = "ttl_ms",   [PARAMETER_WAIT_MS] = "wait_ms",
+    [PARAMETER_AFTER] = "after",
+    [PARAMETER_BY] = "by",
+    [PARAMETER_FROM] = "from",
+    [PARAMETER_FROM_NOW] = "from_now",
+    [PARAMETER_ID] = "id",
+    [PARAMETER_KEY] = "key",
+    [PARAMETER_KEYS_ONLY] = "keys_only",
+    [PARAMETER_LIMIT] = "limit",
+    [PARAMETER_LOCK] = "lock",
+    [PARAMETER_PLACE] = "place",
+    [PARAMETER_PREFIX] = "prefix",
+    [PARAMETER_REVERSE] = "reverse",
+    [PARAMETER_TIMEOUT_MS] = "timeout_ms",
+    [PARAMETER_TO] = "to",
+    [PARAMETER_TOKEN] = "token",
+    [PARAMETER_TTL_MS] = "ttl_ms",
+    [PARAMETER_WAIT_MS] = "wait_ms",
 };
 
 static const struct {
@@ -35,6 +44,7 @@ static const struct {
     [REFUSAL_METHOD] = {405, "method", "not_applied"},
     [REFUSAL_FENCED] = {409, "fenced", "not_applied"},
     [REFUSAL_TAKEN] = {409, "taken", "not_applied"},
+    [REFUSAL_LOST] = {409, "lost", "not_applied"},
     [REFUSAL_NO_NUMBER] = {409, "no_number", "not_applied"},
     [REFUSAL_CONDITION] = {412, "condition", "not_applied"},
     [REFUSAL_TOO_LARGE] = {413, "too_large", "not_applied"},
@@ -138,6 +148,37 @@ bool request_switch(struct request *self, enum parameter which, bool *is_on)
     return *is_on || span_equal(text, span_text("false")) ||
            request_refuse(self, REFUSAL_INVALID, "%s: given '%.40s', expected true or false",
                           PARAMETER_NAMES[which], (const char *)text.data);
+}
+
+bool request_token(struct request *self, uint64_t *token)
+{
+    const struct span text = self->parameters[PARAMETER_TOKEN];
+    return digits_read(text, token) ||
+           request_refuse(self, REFUSAL_INVALID,
+                          "token: given '%.40s', expected the digits of a fencing token",
+                          (const char *)text.data);
+}
+
+bool request_absence(struct request *self, bool *must_be_absent)
+{
+    const char *given = request_header(self, "If-None-Match");
+    *must_be_absent = given != NULL;
+    return given == NULL || strcmp(given, "*") == 0 ||
+           request_refuse(self, REFUSAL_INVALID,
+                          "If-None-Match: given '%.40s', expected * in a write", given);
+}
+
+bool request_leasing(struct request *self, struct madkv_leasing *what)
+{
+    int64_t ttl_ms = MADKV_LOCK_TTL_MS;
+    if (!request_number(self, PARAMETER_TTL_MS, MADKV_LOCK_TTL_MS_MIN, TTL_MS_MAX, &ttl_ms))
+        return false;
+    what->key = self->key.data;
+    what->key_size = self->key.size;
+    what->value = self->body.data;
+    what->value_size = self->body.size;
+    what->ttl_ms = (uint64_t)ttl_ms;
+    return true;
 }
 
 /* --- its reply -------------------------------------------------------------------------------- */

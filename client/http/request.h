@@ -38,6 +38,7 @@ enum parameter {
     PARAMETER_BY,
     PARAMETER_FROM,
     PARAMETER_FROM_NOW,
+    PARAMETER_ID,
     PARAMETER_KEY,
     PARAMETER_KEYS_ONLY,
     PARAMETER_LIMIT,
@@ -63,6 +64,7 @@ enum refusal {
     REFUSAL_METHOD,
     REFUSAL_FENCED,
     REFUSAL_TAKEN,
+    REFUSAL_LOST,
     REFUSAL_NO_NUMBER,
     REFUSAL_CONDITION,
     REFUSAL_TOO_LARGE,
@@ -116,6 +118,12 @@ bool request_read_query(struct request *self, unsigned allowed);
 bool request_number(struct request *self, enum parameter which, int64_t min, int64_t max,
                     int64_t *number);
 bool request_switch(struct request *self, enum parameter which, bool *is_on);
+/* Reads the parameter `token`, which must be there. */
+bool request_token(struct request *self, uint64_t *token);
+/* Reads If-None-Match of a write, which takes only "*". */
+bool request_absence(struct request *self, bool *must_be_absent);
+/* Sets the key, the value and the TTL of a lock or lease. They point into the request. */
+bool request_leasing(struct request *self, struct madkv_leasing *what);
 
 /* --- its reply. The first one counts, and wakes the connection. ------------------------------- */
 

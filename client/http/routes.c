@@ -5,6 +5,7 @@
 #include "client/http/access.h"
 #include "client/http/hold.h"
 #include "client/http/keys.h"
+#include "client/http/turn.h"
 #include "client/http/txn.h"
 #include "client/http/watch.h"
 #include "wire/base/limits.h"
@@ -18,6 +19,7 @@ enum {
 
     CALL = P(TIMEOUT_MS),
     WRITE = CALL | P(LOCK) | P(TOKEN),
+    TURN = CALL | P(ID) | P(TOKEN),
     RANGE = CALL | P(PREFIX) | P(FROM) | P(TO) | P(AFTER) | P(LIMIT) | P(REVERSE) | P(KEYS_ONLY),
     WATCH = CALL | P(KEY) | P(PREFIX) | P(LOCK) | P(PLACE) | P(KEYS_ONLY) | P(FROM_NOW),
 
@@ -46,8 +48,12 @@ static const struct route ROUTES[] = {
     {"POST", "/v1/txn", txn_run, TRANSACTION_BYTES_MAX, WRITE, IDEMPOTENCY_KEY},
     {"GET", "/v1/watch", watch_begin, 0, WATCH, ALL_HEADERS},
     {"POST", "/v1/locks/", hold_lock, MADKV_HOLDER_BYTES_MAX, CALL | P(TTL_MS) | P(WAIT_MS), 0},
+    {"PUT", "/v1/locks/", turn_put_lock, MADKV_HOLDER_BYTES_MAX, TURN | P(TTL_MS) | P(WAIT_MS), 0},
+    {"DELETE", "/v1/locks/", turn_delete_lock, 0, TURN, 0},
     {"GET", "/v1/locks/", keys_get_holder, 0, CALL, ALL_HEADERS},
     {"POST", "/v1/leases/", hold_lease, VALUE_BYTES_MAX, CALL | P(TTL_MS), IF_NONE_MATCH},
+    {"PUT", "/v1/leases/", turn_put_lease, VALUE_BYTES_MAX, TURN | P(TTL_MS), IF_NONE_MATCH},
+    {"DELETE", "/v1/leases/", turn_delete_lease, 0, TURN, 0},
     {"GET", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
     {"GET", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
 };

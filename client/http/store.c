@@ -132,6 +132,14 @@ void store_expect(struct store *self, struct store_ticket *ticket)
     ticket->handle = handle;
 }
 
+struct madkv_lease_status store_lease_status(const struct store_ticket *ticket)
+{
+    struct madkv_lease_status status;
+    if (!madkv_lease_status(ticket->kv, ticket->number, &status))
+        store_survive(MADKV_HUNG_UP); /* the lease exists, so memory has run out */
+    return status;
+}
+
 void store_drop(struct store_ticket *ticket)
 {
     assert(ticket->kind != STORE_CALL);

@@ -34,6 +34,8 @@ bool store_choose(struct store *self, struct store_ticket *ticket, int64_t timeo
 /* The owner has begun ticket->number on that handle. The ticket must not move while it is in use.
  */
 void store_expect(struct store *self, struct store_ticket *ticket);
+/* Of a lease whose ticket is in use. */
+struct madkv_lease_status store_lease_status(const struct store_ticket *ticket);
 /* Ends the watch, or releases the lease, and no result follows. It ignores a ticket out of use. */
 void store_drop(struct store_ticket *ticket);
 

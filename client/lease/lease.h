@@ -112,6 +112,7 @@ struct lease {
     bool is_in_doubt; /* a later write may have given the key another version */
     wire_time doubted;        /* when that write was sent */
     bool may_have_key;        /* the key may be this lease's */
+    bool has_record;          /* the turn's record exists, by the last answer */
     unsigned values;          /* counts the changes of `value` */
     unsigned values_sent;     /* `values` when the last call began */
     unsigned values_written;  /* `values` when the last successful write began */
@@ -124,7 +125,6 @@ struct lease {
     struct queue_key ahead;   /* the entry just ahead, by the last scan */
     struct queue_key skipped; /* the scan goes on behind this key, which is no waiter's */
     struct queue_key record;  /* the key of the turn's record; size 0: there is no turn */
-    bool has_record;          /* that key exists, by the last answer */
 };
 
 struct lease *lease_new(const struct lease_config *config, wire_time now);

@@ -92,6 +92,9 @@ def test_http_names_what_is_wrong_with_a_request(place):
                 ("PUT", "/v1/keys/k", {"If_None_Match": '"1"'}, "expected *"),
                 ("PUT", "/v1/keys/k", {"Idempotency_Key": "i" * 256}, "256 bytes"),
                 ("POST", f"/v1/counters/k?by={2 ** 63}", {}, "whole number"),
+                ("PUT", "/v1/locks/k", {}, "neither of id"), ("DELETE", "/v1/leases/k?id=&token=1", {}, "both"),
+                ("PUT", "/v1/locks/k?id=web-3", {}, "5 bytes"), ("PUT", "/v1/locks/k?token=1", {}, "no ttl_ms"),
+                ("PUT", "/v1/locks/k?id=&wait_ms=30001", {}, "30000"), ("DELETE", "/v1/locks/k?token=x", {}, "'x'"),
                 ("POST", "/v1/locks/k?ttl_ms=99", {}, "100")):
             web.call(method, path, **headers).refused(400, "invalid", words)
         for body, words in (
