@@ -737,6 +737,9 @@ void madkv_defer_events(struct madkv *kv);
 bool madkv_take_event(struct madkv *kv, uint64_t watch, struct madkv_event *event);
 /* Asks for one more MADKV_EVENT_CURRENT, and returns at once. MADKV_INVALID: there is no such watch. */
 enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch);
+/* Returns true if a partition has left the watch without an answer for 8 seconds, or the handle has not found the cluster yet.
+ * Changes may then be late, but none is lost. After a madkv_sync, MADKV_EVENT_CURRENT says that the watch has caught up. */
+bool madkv_watch_is_stalled(struct madkv *kv, uint64_t watch);
 /* The resume token just after the last event that was taken: a string of hex digits, good until the next madkv_place. A program
  * that stores it together with what it made of the events does nothing twice after a restart. NULL: there is no such watch. */
 const char *madkv_place(struct madkv *kv, uint64_t watch);

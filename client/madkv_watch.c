@@ -124,6 +124,12 @@ enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch)
     return MADKV_OK;
 }
 
+bool madkv_watch_is_stalled(struct madkv *kv, uint64_t watch)
+{
+    HANDLE_ENTER(kv, false);
+    return client_core_is_stalled(client_net_core(kv->net), client_clock(), watch);
+}
+
 const char *madkv_place(struct madkv *kv, uint64_t watch)
 {
     HANDLE_ENTER(kv, NULL);

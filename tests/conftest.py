@@ -24,7 +24,7 @@ os.environ.update(
     ASAN_OPTIONS="detect_leaks=1:abort_on_error=0:exitcode=99:detect_stack_use_after_return=1",
     UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1:exitcode=99",
     CK_TIMEOUT_MULTIPLIER="10",  # sanitizers are slow, and so is a busy machine
-    PATH=f"{os.environ['PATH']}:{TOP}/.build/rivals/usr/bin",  # where tools/deps unpacks promtool
+    PATH=f"{os.environ['PATH']}:{TOP}/.build/rivals/usr/bin:{TOP}/.build/rivals/usr/sbin",  # see tools/deps' unpack
     MADKV_BUILD=os.environ.get("MADKV_BUILD") or "rel")
 
 pytest_plugins = ["summary"]

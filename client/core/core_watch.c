@@ -75,6 +75,8 @@ static void ask(struct client_core *core, struct watch *watch, uint32_t index)
     request->part = index;
     request->number = watch->index;
     watch->parts[index].request = request;
+    if (watch->parts[index].stalls_at == 0)
+        watch->parts[index].stalls_at = core->now + WIRE_WATCH_WAIT_TIME + CLIENT_WATCH_PATIENCE;
     request_enqueue(core, request);
 }
 
@@ -251,6 +253,7 @@ static void end_page(struct watch_part *part)
 static void note_answer(struct watch *watch, struct watch_part *part)
 {
     part->has_answered = true;
+    part->stalls_at = 0;
     for (uint32_t i = 0; i < watch->part_count; i++)
         if (!watch->parts[i].has_answered)
             return;
@@ -474,6 +477,15 @@ bool client_core_unwatch(struct client_core *core, uint64_t id)
 bool client_core_has_watch(const struct client_core *core, uint64_t id)
 {
     return watch_find(core, id) != NULL;
+}
+
+bool client_core_is_stalled(const struct client_core *core, wire_time now, uint64_t id)
+{
+    const struct watch *watch = watch_find(core, id);
+    for (uint32_t i = 0; watch != NULL && i < watch->part_count; i++)
+        if (watch->parts[i].stalls_at != 0 && now >= watch->parts[i].stalls_at)
+            return true;
+    return watch != NULL && core->server_groups == 0;
 }
 
 size_t client_core_watching(const struct client_core *core)

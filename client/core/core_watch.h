@@ -47,6 +47,8 @@ uint64_t client_core_watch(struct client_core *core, wire_time now,
 bool client_core_unwatch(struct client_core *core, uint64_t id);
 /* Whether it was begun and not ended. */
 bool client_core_has_watch(const struct client_core *core, uint64_t id);
+/* Returns true if a partition's answer to the watch is overdue, or the core has no map. */
+bool client_core_is_stalled(const struct client_core *core, wire_time now, uint64_t id);
 /* Returns the number of open watches that have not failed. */
 size_t client_core_watching(const struct client_core *core);
 

@@ -18,6 +18,7 @@ struct watch_part {
     bool asks_goal;            /* its question only asks for `goal` */
     struct wire_place goal;    /* it is current from this place on; position 0: that is not known */
     bool has_answered;         /* the partition has answered at least once */
+    wire_time stalls_at;       /* an answer is overdue from then on; 0: it awaits none */
     wire_replica replica;      /* is asked next if all answer reads; WIRE_NO_REPLICA: any */
     unsigned tried;            /* a bit for each replica that was asked since the first CUT */
 };

@@ -7,6 +7,7 @@
 
 #include "client/http/loop.h"
 #include "client/http/stream.h"
+#include "wire/base/hash.h"
 
 enum { SILENCE_MS_MIN = 2000 }; /* a connection gets this long, however short the TTL */
 
@@ -16,19 +17,46 @@ struct hold {
     size_t charged;             /* its share of front->buffered, for the value in the library */
     struct store_ticket ticket; /* of the library's lease; out of use once that has ended */
     int64_t promised_ms;        /* the client may rely on the key until then; 0: it may not */
-    bool is_lock;               /* else a lease */
     bool has_news;              /* the stream has to tell of a renewal */
     bool is_lost;               /* the stream has said "lost" */
     LIST_ENTRY(hold) link;      /* in front->holds */
+
+    struct madkv_leasing what; /* that it begins; it points into the request and `value` */
+    struct wire_writer value;  /* the request's body, until the library has it */
+    bool must_be_absent;       /* the lease does not overwrite its key */
+    uint64_t key_hash;         /* of its key */
+    bool is_releasing;         /* it is in front->releases */
+    LIST_ENTRY(hold) release;  /* meanwhile */
+    struct hold *ahead;        /* it begins after that one's release; NULL: it waits for none */
+    struct hold *behind;       /* the other way round */
 };
+
+static void start(struct hold *self);
 
 /* The library's news of the release drop the ticket. Until then the program waits before it ends.
  */
 static void release(struct hold *self)
 {
     self->promised_ms = 0;
-    if (self->ticket.handle != NULL)
-        madkv_lease_release(self->ticket.kv, self->ticket.number);
+    if (self->ahead != NULL)
+        self->ahead = self->ahead->behind = NULL;
+    if (self->ticket.handle == NULL || self->is_releasing)
+        return;
+    madkv_lease_release(self->ticket.kv, self->ticket.number);
+    self->is_releasing = true;
+    LIST_INSERT_HEAD(&self->front->releases, self, release);
+}
+
+static void drop_ticket(struct hold *self)
+{
+    struct hold *next = self->behind;
+    store_drop(&self->ticket);
+    if (self->is_releasing)
+        LIST_REMOVE(self, release);
+    if (next != NULL) {
+        self->behind = next->ahead = NULL;
+        start(next);
+    }
 }
 
 static void free_if_done(struct hold *self)
@@ -37,6 +65,7 @@ static void free_if_done(struct hold *self)
         return;
     self->front->buffered -= self->charged;
     LIST_REMOVE(self, link);
+    wire_writer_free(&self->value);
     free(self);
 }
 
@@ -72,10 +101,10 @@ static void fill(void *owner)
 static void report_end(struct hold *self, const struct madkv_lease_status *status)
 {
     struct madkv *kv = self->ticket.kv;
-    if (status->state == MADKV_LEASE_FAILED && !self->is_lock && status->token != 0) {
+    if (status->state == MADKV_LEASE_FAILED && !self->what.is_lock && status->token != 0) {
         stream_fail(self->request, REFUSAL_UNKNOWN, "the key was written, but not renewed");
     } else if (status->state == MADKV_LEASE_FAILED) {
-        const bool exists = status->outcome == MADKV_LATE && !self->is_lock;
+        const bool exists = status->outcome == MADKV_LATE && !self->what.is_lock;
         stream_fail(self->request, exists ? REFUSAL_CONDITION : refusal_of(kv, status->outcome),
                     madkv_problem(kv));
     } else if (status->state == MADKV_LEASE_LOST && self->request->stream == NULL) {
@@ -96,12 +125,14 @@ static void hear(void *owner, const struct madkv_result *result)
     if (status.state != MADKV_LEASE_HELD) {
         if (self->request != NULL)
             report_end(self, &status);
-        store_drop(&self->ticket);
+        drop_ticket(self);
         free_if_done(self);
     } else if (self->request != NULL) {
         self->has_news = true;
-        if (self->request->reply == NULL)
-            stream_begin(self->request, fill);
+        if (self->request->reply == NULL) {
+            stream_new(self->request, fill);
+            stream_open(self->request);
+        }
         request_wake(self->request);
     }
 }
@@ -109,14 +140,24 @@ static void hear(void *owner, const struct madkv_result *result)
 /* A key that is still being written may appear for a moment, so a lease's outcome is unknown. */
 static void give_up(struct hold *self, const char *message)
 {
-    stream_fail(self->request, self->is_lock ? REFUSAL_UNAVAILABLE : REFUSAL_UNKNOWN, message);
+    stream_fail(self->request, self->what.is_lock ? REFUSAL_UNAVAILABLE : REFUSAL_UNKNOWN, message);
+}
+
+/* nginx speaks HTTP/1.0 to its backends, and other proxies add a header. */
+static bool is_from_proxy(const struct request *request)
+{
+    static const char *const MARKS[] = {"Forwarded", "Via", "X-Forwarded-For", "X-Real-IP"};
+    for (size_t i = 0; i < sizeof MARKS / sizeof MARKS[0]; i++)
+        if (request_header(request, MARKS[i]) != NULL)
+            return true;
+    return request->is_http_1_0;
 }
 
 static void leave(void *owner, bool has_closed)
 {
     struct hold *self = owner;
     give_up(self, "the connection was closed");
-    if (has_closed || self->promised_ms == 0)
+    if ((has_closed && !is_from_proxy(self->request)) || self->promised_ms == 0)
         release(self);
 }
 
@@ -153,27 +194,50 @@ static void limit_silence(const struct request *request, int64_t ttl_ms)
     setsockopt(request->descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms);
 }
 
+static void start(struct hold *self)
+{
+    struct store_ticket *ticket = &self->ticket;
+    enum madkv_outcome outcome = MADKV_FULL;
+    const bool has_handle = store_choose(self->front->store, ticket, self->request->timeout_ms);
+    if (has_handle)
+        outcome = (self->must_be_absent ? madkv_lease_create : madkv_lease_start)(
+            ticket->kv, &self->what, &ticket->number);
+    wire_writer_free(&self->value);
+    if (outcome == MADKV_OK)
+        store_expect(self->front->store, ticket);
+    else
+        stream_fail(self->request, refusal_of(ticket->kv, outcome),
+                    has_handle ? madkv_problem(ticket->kv) : "madkv-http is out of descriptors");
+}
+
 /* Completes `what` from the request, and begins it. Returns false if it has refused. */
 static bool begin(struct request *request, struct madkv_leasing what, bool must_be_absent)
 {
     if (!request_leasing(request, &what))
         return false;
-    struct hold *self = wire_alloc(sizeof *self);
-    struct store_ticket *ticket = &self->ticket;
+    struct hold *self = wire_alloc(sizeof *self), *other = LIST_FIRST(&request->front->releases);
     *self = (struct hold){.request = request,
                           .front = request->front,
                           .charged = request->charged,
                           .ticket = {.kind = STORE_LEASE, .hear = hear, .owner = self},
-                          .is_lock = what.is_lock};
+                          .what = what,
+                          .value = request->body,
+                          .must_be_absent = must_be_absent,
+                          .key_hash = wire_hash(request->key)};
     LIST_INSERT_HEAD(&request->front->holds, self, link);
+    request->body = (struct wire_writer){0};
     request->charged = 0;
     request->hooks = &HOOKS;
     request->owner = self;
     limit_silence(request, (int64_t)what.ttl_ms);
-    return request_choose(request, ticket) &&
-           request_expect(request, ticket,
-                          (must_be_absent ? madkv_lease_create
-                                          : madkv_lease_start)(ticket->kv, &what, &ticket->number));
+    while (other != NULL && (other->key_hash != self->key_hash || other->behind != NULL))
+        other = LIST_NEXT(other, release);
+    self->ahead = other;
+    if (other != NULL)
+        other->behind = self;
+    else
+        start(self);
+    return request->reply == NULL;
 }
 
 /* With wait_ms the status says whether the client has the lock. Without it the stream begins at
@@ -184,7 +248,8 @@ void hold_lock(struct request *request)
                                  .has_limit = request->parameters[PARAMETER_WAIT_MS].data != NULL};
     if (request_number(request, PARAMETER_WAIT_MS, 0, TTL_MS_MAX, &what.wait_ms) &&
         begin(request, what, false) && !what.has_limit) {
-        stream_begin(request, fill);
+        stream_new(request, fill);
+        stream_open(request);
         stream_add(request, "waiting", NULL, json_object());
     }
 }

@@ -1,9 +1,13 @@
 /* The routes of locks and leases. Each is one open request, for which the library renews a key.
  *
  * Each event "held" promises the client the key until some moment. Only the client can give up that
- * promise, by closing the connection. If the connection ends in any other way, the client may not
- * know of it and may still be working. So a hold outlives its request, and keeps the key until the
- * last promise is over. If the program ends first, the key's TTL does the same. */
+ * promise, by closing the connection. If the connection ends in any other way, or a proxy closes
+ * it, the client may not know of it and may still be working. So a hold outlives its request, and
+ * keeps the key until the last promise is over. If the program ends first, the key's TTL does the
+ * same.
+ *
+ * A client cannot wait for the release that its closing causes. So a request for a key that is being
+ * released begins after that release. */
 #ifndef MADKV_HTTP_HOLD_H
 #define MADKV_HTTP_HOLD_H
 

@@ -17,20 +17,33 @@ enum {
 
 /* --- one key ---------------------------------------------------------------------------------- */
 
-/* Reads one ETag. A shell drops its quotes easily, so they may be missing. */
-static bool read_tag(const char *text, uint64_t *version)
+/* Reads one ETag. A shell drops its quotes easily, so they may be missing. A proxy that compresses
+ * the value marks the tag as weak, or appends "-gzip" to it; it names the same version. */
+static bool read_tag(struct span tag, uint64_t *version)
 {
-    const size_t size = strlen(text);
-    const bool is_quoted = size >= 2 && text[0] == '"' && text[size - 1] == '"';
-    return digits_read(is_quoted ? span_of(text + 1, size - 2) : span_of(text, size), version);
+    if (span_begins(tag, span_text("W/")))
+        tag = span_of(tag.data + 2, tag.size - 2);
+    if (tag.size >= 2 && tag.data[0] == '"' && tag.data[tag.size - 1] == '"')
+        tag = span_of(tag.data + 1, tag.size - 2);
+    size_t size = tag.size;
+    while (size > 0 && islower(tag.data[size - 1]))
+        size--;
+    if (size > 0 && size < tag.size && tag.data[size - 1] == '-')
+        tag.size = size - 1;
+    return digits_read(tag, version);
 }
 
 /* Returns true if a header's list of ETags covers that version. */
-static bool covers(const char *list, uint64_t version, const char *tag)
+static bool covers(const char *list, uint64_t version)
 {
-    uint64_t only;
-    return strcmp(list, "*") == 0 || strstr(list, tag) != NULL ||
-           (read_tag(list, &only) && only == version);
+    for (const char *at = list; *at != '\0'; at += strspn(at, ", \t")) {
+        const size_t size = strcspn(at, ", \t");
+        uint64_t named;
+        if (read_tag(span_of(at, size), &named) && named == version)
+            return true;
+        at += size;
+    }
+    return strcmp(list, "*") == 0;
 }
 
 /* Returns false if it has replied that the key is absent. */
@@ -54,12 +67,12 @@ static void answer_get(struct call *call, const struct madkv_result *result)
         return;
     snprintf(tag, sizeof tag, "\"%" PRIu64 "\"", item.version);
     snprintf(life, sizeof life, "%" PRIu64, item.life_ms);
-    if (match != NULL && !covers(match, item.version, tag)) {
+    if (match != NULL && !covers(match, item.version)) {
         request_refuse(request, REFUSAL_CONDITION, "the key has another version");
         return;
     }
     /* libmicrohttpd leaves out the body of a 304, but must know its size. */
-    const bool is_known = none_match != NULL && covers(none_match, item.version, tag);
+    const bool is_known = none_match != NULL && covers(none_match, item.version);
     wire_write_raw(&value, span_of(item.value.data, item.value.size));
     if (!request_reply_bytes(request, is_known ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK, &value,
                              "application/octet-stream", false))
@@ -120,7 +133,7 @@ static bool add_conditions(struct request *request, struct change *change)
     }
     if (match != NULL) {
         guard.kind = strcmp(match, "*") == 0 ? MADKV_PRESENT : MADKV_HAS_VERSION;
-        if (guard.kind == MADKV_HAS_VERSION && !read_tag(match, &guard.version))
+        if (guard.kind == MADKV_HAS_VERSION && !read_tag(span_text(match), &guard.version))
             return request_refuse(request, REFUSAL_INVALID,
                                   "If-Match: given '%.40s', expected one ETag or *", match);
         change->guards[change->guard_count++] = guard;

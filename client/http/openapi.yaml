@@ -11,7 +11,10 @@ security: [{}, {token: []}]
 
 paths:
   /v1/keys/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    parameters: &keyed
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/name"
+      - $ref: "#/components/parameters/timeout_ms"
     get:
       operationId: get
       summary: Reads a key.
@@ -67,16 +70,15 @@ paths:
       responses: *written
 
   /v1/counters/{key}:
+    parameters: *keyed
     post:
       operationId: add
       summary: Adds to the whole number that a key holds, and returns the sum as "value". Without ttl_ms the TTL stays.
       parameters:
-        - $ref: "#/components/parameters/key"
         - {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/lock"
         - $ref: "#/components/parameters/token"
-        - $ref: "#/components/parameters/timeout_ms"
         - $ref: "#/components/parameters/If-Match"
         - $ref: "#/components/parameters/If-None-Match"
         - $ref: "#/components/parameters/Idempotency-Key"
@@ -150,6 +152,7 @@ paths:
         - {name: place, in: query, description: Goes on behind the event with this id., schema: {type: string}}
         - {name: keys_only, in: query, schema: {type: boolean}}
         - {name: from_now, in: query, description: Skips the list., schema: {type: boolean}}
+        - {name: outages, in: query, description: "Tells an outage by events, and not by comments.", schema: {type: boolean}}
         - $ref: "#/components/parameters/timeout_ms"
         - {name: Last-Event-ID, in: header, description: Overrides place., schema: {type: string}}
       responses:
@@ -164,12 +167,13 @@ paths:
                 expired: {$ref: "#/components/schemas/change"}
                 current: {type: object, maxProperties: 0}
                 reset: {type: object, maxProperties: 0}
+                disconnected: {type: object, maxProperties: 0}
                 failed: {$ref: "#/components/schemas/refusal"}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
 
   /v1/locks/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    parameters: *keyed
     put:
       operationId: takeLock
       summary: With id it takes the lock, and with token it renews it. Each may be repeated.
@@ -255,7 +259,7 @@ paths:
         5XX: {$ref: "#/components/responses/refusal"}
 
   /v1/leases/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    parameters: *keyed
     put:
       operationId: takeLease
       summary: With id it sets the key to the body, and with token it renews it. Each may be repeated.
@@ -285,28 +289,31 @@ paths:
       operationId: live
       summary: Succeeds while the program serves.
       security: []
-      responses:
+      responses: &live
         "200": {description: It serves., content: {application/json: {schema: {const: {live: true}}}}}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
+    head: {operationId: liveHead, summary: The same without a body., security: [], responses: *live}
 
   /ready:
+    parameters: [{$ref: "#/components/parameters/timeout_ms"}]
     get:
       operationId: ready
       summary: Succeeds if the cluster answers a read of one key.
       security: []
-      parameters: [{$ref: "#/components/parameters/timeout_ms"}]
-      responses:
+      responses: &ready
         "200": {description: It has answered., content: {application/json: {schema: {const: {ready: true}}}}}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
+    head: {operationId: readyHead, summary: The same without a body., security: [], responses: *ready}
 
 components:
   securitySchemes:
     token: {type: http, scheme: bearer}
 
   parameters:
-    key: {name: key, in: path, required: true, description: 1 to 511 bytes., schema: {type: string}}
+    key: {name: key, in: path, required: true, description: "1 to 511 bytes, or - with name.", schema: {type: string}}
+    name: {name: name, in: query, description: "The key, where no proxy rewrites it.", schema: {type: string}}
     ttl_ms: {name: ttl_ms, in: query, description: The key expires after so long., schema: {type: integer, format: int64, minimum: 1}}
     hold_ttl_ms:
       name: ttl_ms

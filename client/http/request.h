@@ -26,10 +26,11 @@ struct settings {
 
 /* What all requests share. */
 struct front {
-    struct settings settings; /* from the command line */
-    struct store *store;      /* owned */
-    size_t buffered;          /* the sum of `charged` in requests and holds */
-    LIST_HEAD(, hold) holds;  /* all locks and leases; see hold.h */
+    struct settings settings;   /* from the command line */
+    struct store *store;        /* owned */
+    size_t buffered;            /* the sum of `charged` in requests and holds */
+    LIST_HEAD(, hold) holds;    /* all locks and leases; see hold.h */
+    LIST_HEAD(, hold) releases; /* those of them that are being released, newest first */
 };
 
 /* The parameters of a query. */
@@ -43,6 +44,8 @@ enum parameter {
     PARAMETER_KEYS_ONLY,
     PARAMETER_LIMIT,
     PARAMETER_LOCK,
+    PARAMETER_NAME,
+    PARAMETER_OUTAGES,
     PARAMETER_PLACE,
     PARAMETER_PREFIX,
     PARAMETER_REVERSE,
@@ -78,10 +81,11 @@ enum refusal {
 
 /* How the server tells the owner of a request what happens. Each gets request->owner. */
 struct request_hooks {
-    /* The client is gone. has_closed: it has closed the connection itself, so it knows. */
+    /* The client is gone. has_closed: the connection's other end has closed it in order. */
     void (*leave)(void *owner, bool has_closed);
-    void (*stop)(void *owner); /* the program is about to end; may be NULL */
-    void (*end)(void *owner);  /* the request is about to be freed */
+    void (*stop)(void *owner);                 /* the program is about to end; may be NULL */
+    void (*tick)(void *owner, int64_t now_ms); /* twice a second; may be NULL */
+    void (*end)(void *owner);                  /* the request is about to be freed */
 };
 
 struct request {
@@ -91,7 +95,7 @@ struct request {
     int64_t began_ms;                   /* when its headers had arrived, by loop_now_ms */
     const char *origin;                 /* of an allowed web page; NULL: it is from none */
     const struct route *route;          /* NULL: it was refused before it had one */
-    struct span key;                    /* the decoded end of the path; owned */
+    struct span key;                    /* the decoded end of the path, or `name`; owned */
     struct span parameters[PARAMETERS]; /* decoded, each with a NUL behind; owned. NULL: absent */
     int64_t timeout_ms;                 /* of its calls */
     struct wire_writer body;            /* until the route's function has returned */
@@ -102,6 +106,7 @@ struct request {
     struct stream *stream;              /* its reply, if that is a stream; owned */
     struct MHD_Response *reply;         /* NULL: there is none yet; owned */
     unsigned status;                    /* of the reply */
+    bool is_http_1_0;                   /* its request line says so */
     bool has_begun;                     /* the route's function was called */
     bool is_asleep;                     /* its connection is suspended */
 };

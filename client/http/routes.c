@@ -21,7 +21,8 @@ enum {
     WRITE = CALL | P(LOCK) | P(TOKEN),
     TURN = CALL | P(ID) | P(TOKEN),
     RANGE = CALL | P(PREFIX) | P(FROM) | P(TO) | P(AFTER) | P(LIMIT) | P(REVERSE) | P(KEYS_ONLY),
-    WATCH = CALL | P(KEY) | P(PREFIX) | P(LOCK) | P(PLACE) | P(KEYS_ONLY) | P(FROM_NOW),
+    WATCH =
+        CALL | P(KEY) | P(PREFIX) | P(LOCK) | P(PLACE) | P(KEYS_ONLY) | P(FROM_NOW) | P(OUTAGES),
 
     /* The traits. A route refuses these headers unless it obeys them, or only reads. */
     IF_MATCH = 1 << 0,
@@ -55,7 +56,9 @@ static const struct route ROUTES[] = {
     {"PUT", "/v1/leases/", turn_put_lease, VALUE_BYTES_MAX, TURN | P(TTL_MS), IF_NONE_MATCH},
     {"DELETE", "/v1/leases/", turn_delete_lease, 0, TURN, 0},
     {"GET", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
+    {"HEAD", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
     {"GET", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
+    {"HEAD", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
 };
 
 enum { ROUTE_COUNT = sizeof ROUTES / sizeof ROUTES[0] };
@@ -94,6 +97,9 @@ static void refuse_route(struct request *request, const char *method, const char
 
 static bool check_headers(struct request *request, const struct route *route)
 {
+    if (route->body_bytes_max > 0 && request_header(request, "Content-Range") != NULL)
+        return request_refuse(request, REFUSAL_INVALID,
+                              "given the header Content-Range, expected the whole body");
     for (size_t i = 0; i < sizeof HEADERS / sizeof HEADERS[0]; i++)
         if ((route->traits >> i & 1) == 0 && request_header(request, HEADERS[i]) != NULL)
             return request_refuse(request, REFUSAL_INVALID,
@@ -102,9 +108,16 @@ static bool check_headers(struct request *request, const struct route *route)
     return true;
 }
 
+/* Proxies and clients rewrite paths, but no query. So the path "-" leaves the key to `name`. */
 static bool read_key(struct request *request, const char *text)
 {
-    return request_decode(request, text, &request->key) &&
+    struct span *name = &request->parameters[PARAMETER_NAME];
+    if (name->data != NULL && strcmp(text, "-") != 0)
+        return request_refuse(request, REFUSAL_INVALID,
+                              "given name and the key '%.40s' in the path, expected - there", text);
+    request->key = *name;
+    *name = (struct span){0};
+    return (request->key.data != NULL || request_decode(request, text, &request->key)) &&
            ((request->key.size >= 1 && request->key.size <= WIRE_KEY_BYTES_MAX) ||
             request_refuse(request, REFUSAL_INVALID, "given a key of %zu bytes, expected 1 to 511",
                            request->key.size));
@@ -124,8 +137,8 @@ void routes_admit(struct request *request, const char *method, const char *path)
     if (!is_known)
         refuse_route(request, method, path);
     else if (check_headers(request, route) &&
+             request_read_query(request, route->parameters | (takes_key(route) ? P(NAME) : 0)) &&
              (!takes_key(route) || read_key(request, path + strlen(route->path))) &&
-             request_read_query(request, route->parameters) &&
              request_number(request, PARAMETER_TIMEOUT_MS, 1, TIMEOUT_MS_MAX, &request->timeout_ms))
         request->route = route;
 }

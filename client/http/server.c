@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -53,12 +55,16 @@ static void tell_gone(struct connection *connection, bool has_closed)
         request->hooks->leave(request->owner, has_closed);
 }
 
+/* Only a FIN is the client's own word: a firewall sends resets, too. Linux reports a reset that
+ * follows a FIN as EPIPE. */
 static void notice_gone(void *owner)
 {
     struct connection *connection = owner;
-    int error = ETIMEDOUT;
+    struct tcp_info info = {0};
+    int error = 0;
+    getsockopt(connection->descriptor, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
     getsockopt(connection->descriptor, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
-    tell_gone(connection, error == 0 || error == ECONNRESET || error == EPIPE);
+    tell_gone(connection, info.tcpi_state == TCP_CLOSE_WAIT || error == EPIPE);
 }
 
 static struct connection *connection_new(struct server *self, struct MHD_Connection *theirs)
@@ -102,14 +108,15 @@ static struct connection *connection_of(struct MHD_Connection *theirs)
 /* --- requests --------------------------------------------------------------------------------- */
 
 static struct request *request_new(struct server *self, struct MHD_Connection *theirs,
-                                   const char *path)
+                                   const char *path, const char *version)
 {
     struct connection *connection = connection_of(theirs);
     struct request *request = wire_alloc(sizeof *request);
     *request = (struct request){.front = &self->front,
                                 .connection = theirs,
                                 .descriptor = connection->descriptor,
-                                .began_ms = loop_now_ms()};
+                                .began_ms = loop_now_ms(),
+                                .is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0};
     connection->request = request;
     self->requests++;
     /* A failed probe would have a busy program restarted. */
@@ -213,10 +220,9 @@ static enum MHD_Result serve(void *argument, struct MHD_Connection *theirs, cons
 {
     struct request *request = *context;
     const size_t size = *piece_size;
-    (void)version;
     *piece_size = 0;
     if (request == NULL) {
-        *context = request_new(argument, theirs, path);
+        *context = request_new(argument, theirs, path, version);
         return take_head(*context, method, path);
     }
     if (size > 0)
@@ -269,8 +275,11 @@ static void tick(struct server *self, int64_t now_ms)
     self->tick_ms = now_ms + TICK_MS;
     LIST_FOREACH(one, &self->connections, link)
     {
-        if (one->request != NULL)
-            stream_keep_alive(one->request, now_ms);
+        struct request *request = one->request;
+        if (request != NULL && request->hooks != NULL && request->hooks->tick != NULL)
+            request->hooks->tick(request->owner, now_ms);
+        if (request != NULL)
+            stream_keep_alive(request, now_ms);
     }
     holds_expire(&self->front, now_ms);
 }

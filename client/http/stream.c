@@ -48,17 +48,42 @@ static void add_text(struct stream *self, const char *text)
     wire_write_raw(&self->batch, span_text(text));
 }
 
-void stream_begin(struct request *request, void (*fill)(void *owner))
+void stream_new(struct request *request, void (*fill)(void *owner))
 {
     request->stream = wire_alloc(sizeof *request->stream);
     *request->stream = (struct stream){.fill = fill};
     /* Some clients show the status only once the body has begun. */
     add_text(request->stream, "retry: 1000\n\n");
+}
+
+void stream_open(struct request *request)
+{
+    if (request->reply != NULL)
+        return;
     setsockopt(request->descriptor, SOL_SOCKET, SO_SNDBUF, &(int){SOCKET_BYTES}, sizeof(int));
     struct MHD_Response *reply =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, request, NULL);
     request_reply(request, MHD_HTTP_OK, reply, "text/event-stream");
     MHD_add_response_header(reply, "Connection", "close");
+    MHD_add_response_header(reply, "X-Accel-Buffering",
+                            "no"); /* else nginx holds the events back */
+}
+
+static void end_block(struct stream *self, const char *id)
+{
+    if (id != NULL) {
+        add_text(self, "\nid: ");
+        add_text(self, id);
+    }
+    add_text(self, "\n\n");
+}
+
+void stream_note(struct request *request, const char *comment, const char *id)
+{
+    add_text(request->stream, comment[0] == '\0' ? ":" : ": ");
+    add_text(request->stream, comment);
+    end_block(request->stream, id);
+    request_wake(request);
 }
 
 static void add_event(struct stream *self, const char *name, const char *id, json_t *data)
@@ -67,11 +92,7 @@ static void add_event(struct stream *self, const char *name, const char *id, jso
     add_text(self, name);
     add_text(self, "\ndata: ");
     json_write(data, &self->batch);
-    if (id != NULL) {
-        add_text(self, "\nid: ");
-        add_text(self, id);
-    }
-    add_text(self, "\n\n");
+    end_block(self, id);
 }
 
 bool stream_add(struct request *request, const char *name, const char *id, json_t *data)
@@ -103,6 +124,7 @@ void stream_fail(struct request *request, enum refusal why, const char *message)
 void stream_end(struct request *request)
 {
     request->stream->fill = NULL;
+    stream_open(request);
     request_wake(request);
 }
 
@@ -114,10 +136,9 @@ bool stream_has_ended(const struct request *request)
 void stream_keep_alive(struct request *request, int64_t now_ms)
 {
     struct stream *self = request->stream;
-    if (self != NULL && request->is_asleep && now_ms - self->spoke_ms >= SILENCE_MS) {
-        add_text(self, ":\n\n");
-        request_wake(request);
-    }
+    if (self != NULL && request->reply != NULL && request->is_asleep &&
+        now_ms - self->spoke_ms >= SILENCE_MS)
+        stream_note(request, "", NULL);
 }
 
 void stream_free(struct request *request)

@@ -7,12 +7,16 @@
 
 #include "client/http/request.h"
 
-/* Replies with a stream. `fill` gets request->owner, and adds the events that it has now. An owner
- * with news calls request_wake. */
-void stream_begin(struct request *request, void (*fill)(void *owner));
+/* Makes the request's stream. `fill` gets request->owner, and adds the events that it has now. An
+ * owner with news calls request_wake. */
+void stream_new(struct request *request, void (*fill)(void *owner));
+/* Replies with the stream, unless it has done so. Events wait until then. */
+void stream_open(struct request *request);
 /* Frees the data. id: NULL for none. Returns true while the batch has room for more. If the event
  * finds no room in the buffers, the stream fails instead. */
 bool stream_add(struct request *request, const char *name, const char *id, json_t *data);
+/* Adds a comment, which is no event. id: NULL, or where the client is to resume. */
+void stream_note(struct request *request, const char *comment, const char *id);
 /* Adds a last event, "failed". If the request has no stream, it refuses the request. */
 void stream_fail(struct request *request, enum refusal why, const char *message);
 /* Ends the stream behind its events, and calls `fill` no more. */

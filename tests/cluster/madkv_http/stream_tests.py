@@ -2,13 +2,14 @@
 
 import os
 import resource
+import select
 import socket
 import struct
 import time
 
 import pytest
 
-from harness import in_own_network, require_ends_well, service_flags
+from harness import in_own_network, nobody, require_ends_well, run, service, service_flags
 from madkv_http.web import Front, served
 from lab.checks import require, wait_until
 from lab.processes import execute, own_bytes
@@ -43,6 +44,62 @@ def test_http_watch_lists_tells_and_resumes_at_another_front_end(place):
             watch.event()
 
 
+def test_http_watch_misses_no_write_after_its_status(place):
+    with place.cluster(1, 2, 1) as cluster, Front(place, "--manager_addrs", cluster.manager_addrs) as front:
+        web, keys = front.web(), [f"k{number}" for number in range(8)]
+        web.call("GET", "/v1/keys").done()
+        cluster.pause("s1.0")
+        watch = front.open("GET", "/v1/watch?from_now=true&timeout_ms=60000")
+        # A browser would give up on another status.
+        require(front.open("GET", "/v1/watch?from_now=true&timeout_ms=200").event().name == "failed", "it has begun")
+        require(not select.select([watch.socket], [], [], 0)[0], "the status has come before the watch stands")
+        cluster.resume("s1.0")
+        require(watch.head() == 200, "it was refused")
+        web.txn(*({"op": "put", "key": key, "value": "v"} for key in keys)).done()
+        require(watch.event().name == "current" and sorted(watch.event().data["key"] for _ in keys) == keys, "a gap")
+
+
+def test_http_quiet_watcher_resumes_without_a_reset(place):
+    with service(address := nobody(), args=["--history_mb", "1"]), Front(place, "--server_addrs", address) as front:
+        def resumed(last):
+            with front.open("GET", "/v1/watch?key=k", Last_Event_ID=last) as again:
+                return again.event().name
+
+        def next_place():
+            front.web().call("PUT", "/v1/keys/other", "v").done()
+            return "event" not in (fields := watch.block()) and fields.get("id")
+        watch = front.open("GET", "/v1/watch?key=k")
+        first = watch.until("current").id
+        run("madkv-client", ["--server_addrs", address, "load"],
+            stdin=f"PUT {'x' * 500} v\n" * 3000 + "STOP\n").succeeded()
+        require(resumed(first) == "reset", "the server still has the first place")
+        wait_until("resumed", lambda: (last := next_place()) and resumed(last) == "current")
+
+
+def test_http_watch_tells_of_an_outage_and_of_its_end(place):
+    with place.cluster(1, 1, 1) as cluster, Front(place, "--manager_addrs", cluster.manager_addrs) as front:
+        plain, asking = (front.open("GET", "/v1/watch?key=k" + more) for more in ("", "&outages=true"))
+        require(plain.event().name == asking.event().name == "current", "no list")
+
+        def next_comment():
+            while not (fields := plain.block()).get(""):
+                require("event" not in fields, f"a released client would take {fields} for a change")
+            return fields[""]
+        cluster.kill("s0.0")
+        require(next_comment() == asking.event().name == "disconnected", "the outage was not told")
+        cluster.restart("s0.0")
+        require(next_comment() == asking.event().name == "current", "its end was not told")
+        front.web().call("PUT", "/v1/keys/k?timeout_ms=60000", "v").done()
+        require(plain.event().name == asking.until("put").name, "the watch does not go on")
+
+
+def test_http_client_that_has_closed_its_stream_finds_the_key_free(place):
+    with served(place) as front:
+        for path, headers in [("/v1/locks/job?wait_ms=0&", {}), ("/v1/leases/w?", {"If_None_Match": "*"})] * 20:
+            with front.web(False).send("POST", path + "ttl_ms=3600000", "v", **headers) as holder:
+                holder.until("held")
+
+
 def test_http_lock_is_held_while_its_request_is_open_and_fences_writes(place):
     """The TTL is an hour, so only a release can pass the lock on."""
     path = "/v1/locks/job?ttl_ms=3600000"
@@ -73,8 +130,10 @@ def test_http_lock_is_held_while_its_request_is_open_and_fences_writes(place):
         require(int(newer) > int(token) and all(reply.refused(409, "fenced") for reply in fenced(token)), "no fence")
         require(all(reply.done() for reply in fenced(newer)) and web.call("GET", "/v1/keys/n").body == b"4",
                 "no writes")
-        second.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))   # it closes by a reset
+        second.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))   # as a firewall does
         second.close()
+        require(web.call("GET", "/ready").done() and all(reply.done() for reply in fenced(newer)), "it was released")
+        require(web.call("DELETE", f"/v1/locks/job?token={newer}").done()["found"], "it was not held")
         waiters[0].until("held")
         names = []
         while len(names) < 3:

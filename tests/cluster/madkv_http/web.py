@@ -131,15 +131,21 @@ class Web:
             validate(body, {"$ref": "#/components/schemas/transaction"})
         return reply
 
-    def event(self):
-        """Returns a stream's next event; raises EOFError at its end."""
+    def block(self):
+        """Returns a stream's next fields by their names, and a comment by ""; raises EOFError at its end."""
         require(self.head() == 200, f"{self.asked} has got {self.head()}")
         fields = {}
-        while (line := self.response.readline()) != b"\n" or "event" not in fields:
+        while (line := self.response.readline()) != b"\n":
             if not line.endswith(b"\n"):
                 raise EOFError("the stream has ended")
-            name, _, text = line[:-1].decode().partition(": ")
-            fields[name] = text
+            name, _, text = line[:-1].decode().partition(":")
+            fields[name] = text.removeprefix(" ")
+        return fields
+
+    def event(self):
+        """Returns a stream's next event."""
+        while "event" not in (fields := self.block()):
+            continue
         event = Event(fields["event"], json.loads(fields["data"]), fields.get("id"))
         if self.is_checked:
             validate(event.data, self.content["x-events"][event.name])
