@@ -261,6 +261,14 @@ void hold_lease(struct request *request)
         begin(request, (struct madkv_leasing){0}, must_be_absent);
 }
 
+size_t holds_count(const struct front *front)
+{
+    size_t count = 0;
+    for (struct hold *one = LIST_FIRST(&front->holds); one != NULL; one = LIST_NEXT(one, link))
+        count += one->promised_ms != 0 && one->ticket.handle != NULL;
+    return count;
+}
+
 void holds_expire(struct front *front, int64_t now_ms)
 {
     for (struct hold *one = LIST_FIRST(&front->holds); one != NULL; one = LIST_NEXT(one, link))

@@ -16,6 +16,8 @@
 void hold_lock(struct request *request);
 void hold_lease(struct request *request);
 
+/* Returns how many keys are promised to clients. */
+size_t holds_count(const struct front *front);
 /* Releases the keys whose requests have ended, and whose promises are over. */
 void holds_expire(struct front *front, int64_t now_ms);
 /* Frees the holds that are left after store_free. */

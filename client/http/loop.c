@@ -23,7 +23,7 @@ bool loop_add(int loop, int descriptor, uint32_t events, struct loop_source *sou
     return epoll_ctl(loop, EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
-void loop_turn(int loop, int timeout_ms)
+bool loop_turn(int loop, int timeout_ms)
 {
     struct epoll_event events[EVENTS_MAX];
     const int count = epoll_wait(loop, events, EVENTS_MAX, timeout_ms);
@@ -32,6 +32,7 @@ void loop_turn(int loop, int timeout_ms)
         if (source->wake != NULL)
             source->wake(source->owner);
     }
+    return count > 0;
 }
 
 int64_t loop_now_ms(void)

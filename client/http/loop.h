@@ -16,8 +16,8 @@ struct loop_source {
 int loop_open(void);
 /* events: as of epoll_ctl. Returns false if the kernel has no room; errno says why. */
 bool loop_add(int loop, int descriptor, uint32_t events, struct loop_source *source);
-/* Waits up to that time, and wakes the sources that are ready. */
-void loop_turn(int loop, int timeout_ms);
+/* Waits up to that time, and wakes the sources that are ready. Returns true if there were any. */
+bool loop_turn(int loop, int timeout_ms);
 /* Milliseconds of CLOCK_MONOTONIC, which is the clock of timers in Go, Java and Node. */
 int64_t loop_now_ms(void);
 

@@ -12,6 +12,7 @@
 #include "actors/os/notify.h"
 #include "client/http/change.h"
 #include "client/http/server.h"
+#include "client/http/tls.h"
 #include "client/net/key.h"
 #include "client/net/net.h"
 #include "client/net/service.h"
@@ -26,6 +27,7 @@ enum {
 
 static struct {
     const char *manager_addrs, *server_addrs, *listen, *timeout, *token_file, *log_format;
+    const char *tls_cert_file, *tls_key_file;
     uint64_t idempotency_s, buffer_mb;
 } given = {.listen = "127.0.0.1:3680",
            .timeout = "10",
@@ -46,6 +48,14 @@ static const struct wire_flag FLAGS[] = {
      .argument = "PATH",
      .help = "its first line is the token that clients send as Authorization: Bearer",
      .text = &given.token_file},
+    {.name = "tls_cert_file",
+     .argument = "PATH",
+     .help = "serve HTTPS with this certificate and its chain, in PEM; a renewal needs no restart",
+     .text = &given.tls_cert_file},
+    {.name = "tls_key_file",
+     .argument = "PATH",
+     .help = "the key of that certificate, in PEM",
+     .text = &given.tls_key_file},
     {.name = "allow_origin",
      .argument = "ORIGINS",
      .help = "web pages that may call, comma-separated, such as https://shop.example",
@@ -166,6 +176,12 @@ static void take_settings(void)
     settings.buffer_bytes = given.buffer_mb << 20;
     wire_say_as(PROGRAM.name, NULL);
     settings.token = take_token();
+    settings.has_tls = given.tls_cert_file != NULL;
+    if (settings.has_tls != (given.tls_key_file != NULL))
+        wire_say_die(WIRE_EXIT_USAGE,
+                     "given only one of --tls_cert_file and --tls_key_file, expected both");
+    if (settings.has_tls)
+        tls_open(given.tls_cert_file, given.tls_key_file);
     wire_say_in(layout);
 }
 
@@ -216,7 +232,7 @@ int main(int argc, char **argv)
     const int listener = listen_safely(address.text), signals = take_signals();
     fit_connections();
     struct server *server = server_new(&settings, kv, listener);
-    wire_say("serving HTTP clients at %s", address.text);
+    wire_say("serving %s clients at %s", settings.has_tls ? "HTTPS" : "HTTP", address.text);
     notify_send(NOTIFY_READY);
     server_run(server, signals);
     notify_send(NOTIFY_STOPPING);

@@ -284,6 +284,15 @@ paths:
       requestBody: {description: At most 1 MiB., content: {application/octet-stream: {}}}
       responses: *held
 
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Counts requests, outcomes, streams and held keys, for Prometheus.
+      responses:
+        "200": {description: The metrics., content: {text/plain; version=0.0.4: {}}}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
+
   /live:
     get:
       operationId: live

@@ -21,6 +21,7 @@ struct settings {
     int64_t timeout_ms;      /* of a call that names none; 0: no limit */
     uint64_t idempotency_ms; /* TTL of the record of an Idempotency-Key */
     uint64_t connections;    /* the most that are served */
+    bool has_tls;            /* see tls.h */
     uint64_t buffer_bytes;   /* for large bodies, replies and events together */
 };
 
@@ -28,6 +29,9 @@ struct settings {
 struct front {
     struct settings settings;   /* from the command line */
     struct store *store;        /* owned */
+    struct metrics *metrics;    /* owned */
+    size_t connections;         /* that are served */
+    size_t streams;             /* that requests have */
     size_t buffered;            /* the sum of `charged` in requests and holds */
     LIST_HEAD(, hold) holds;    /* all locks and leases; see hold.h */
     LIST_HEAD(, hold) releases; /* those of them that are being released, newest first */

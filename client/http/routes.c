@@ -5,6 +5,7 @@
 #include "client/http/access.h"
 #include "client/http/hold.h"
 #include "client/http/keys.h"
+#include "client/http/metrics.h"
 #include "client/http/turn.h"
 #include "client/http/txn.h"
 #include "client/http/watch.h"
@@ -55,6 +56,7 @@ static const struct route ROUTES[] = {
     {"POST", "/v1/leases/", hold_lease, VALUE_BYTES_MAX, CALL | P(TTL_MS), IF_NONE_MATCH},
     {"PUT", "/v1/leases/", turn_put_lease, VALUE_BYTES_MAX, TURN | P(TTL_MS), IF_NONE_MATCH},
     {"DELETE", "/v1/leases/", turn_delete_lease, 0, TURN, 0},
+    {"GET", "/metrics", metrics_reply, 0, 0, ALL_HEADERS},
     {"GET", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
     {"HEAD", "/live", say_live, 0, 0, ALL_HEADERS | NO_TOKEN},
     {"GET", "/ready", keys_probe, 0, CALL, ALL_HEADERS | NO_TOKEN},
@@ -84,10 +86,11 @@ static void refuse_route(struct request *request, const char *method, const char
             used += (size_t)snprintf(methods + used, sizeof methods - used, "%s%s",
                                      used == 0 ? "" : ", ", route->method);
     if (used == 0) {
-        request_refuse(request, REFUSAL_INVALID,
-                       "given the path '%.80s', expected /v1/keys, /v1/keys/KEY, /v1/counters/KEY, "
-                       "/v1/txn, /v1/watch, /v1/locks/NAME, /v1/leases/KEY, /live or /ready",
-                       path);
+        request_refuse(
+            request, REFUSAL_INVALID,
+            "given the path '%.80s', expected /v1/keys, /v1/keys/KEY, /v1/counters/KEY, "
+            "/v1/txn, /v1/watch, /v1/locks/NAME, /v1/leases/KEY, /metrics, /live or /ready",
+            path);
         return;
     }
     request_refuse(request, REFUSAL_METHOD, "given the method '%.20s', expected one of: %s", method,

@@ -10,8 +10,10 @@
 
 #include "client/http/hold.h"
 #include "client/http/loop.h"
+#include "client/http/metrics.h"
 #include "client/http/routes.h"
 #include "client/http/stream.h"
+#include "client/http/tls.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -19,6 +21,7 @@ enum {
     IDLE_S = 60,               /* a connection ends if it neither sends nor takes a byte so long */
     SURPLUS_IDLE_S = 1,        /* likewise, beyond the limit of connections */
     DRAIN_BYTES_MAX = 8 << 20, /* of a refused body; see may_drain */
+    HASTY_TURNS_MAX = 8,       /* see turn */
     TICK_MS = 500,
     GRACE_MS = 2000, /* at the end, for calls and holders */
     FLUSH_MS = 500,  /* after that, for the last replies */
@@ -39,9 +42,9 @@ struct server {
     int loop;                            /* see loop.h */
     struct loop_source http, stop;       /* of the daemon's descriptor, and of server_run's */
     LIST_HEAD(, connection) connections; /* all */
-    size_t served;                       /* how many of them are not surplus */
     size_t requests;                     /* under way */
     int64_t tick_ms;                     /* when the streams and holds get their next look */
+    unsigned hasty_turns;                /* without a wait, since a descriptor was ready */
     bool is_ending;                      /* it refuses new requests */
 };
 
@@ -75,12 +78,12 @@ static struct connection *connection_new(struct server *self, struct MHD_Connect
     *connection =
         (struct connection){.source = {notice_gone, connection}, .descriptor = descriptor};
     connection->is_surplus =
-        self->served == self->front.settings.connections ||
+        self->front.connections == self->front.settings.connections ||
         !loop_add(self->loop, descriptor, EPOLLRDHUP | EPOLLONESHOT, &connection->source);
     if (connection->is_surplus)
         MHD_set_connection_option(theirs, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)SURPLUS_IDLE_S);
     else
-        self->served++;
+        self->front.connections++;
     LIST_INSERT_HEAD(&self->connections, connection, link);
     return connection;
 }
@@ -95,7 +98,7 @@ static void note_connection(void *argument, struct MHD_Connection *theirs, void 
         return;
     }
     epoll_ctl(self->loop, EPOLL_CTL_DEL, connection->descriptor, NULL);
-    self->served -= !connection->is_surplus;
+    self->front.connections -= !connection->is_surplus;
     LIST_REMOVE(connection, link);
     free(connection);
 }
@@ -167,6 +170,12 @@ static bool may_drain(const struct request *request, uint64_t size)
     return size <= DRAIN_BYTES_MAX && request_header(request, "Expect") == NULL;
 }
 
+static enum MHD_Result send_reply(const struct request *request)
+{
+    metrics_count_reply(request);
+    return MHD_queue_response(request->connection, request->status, request->reply);
+}
+
 static enum MHD_Result take_head(struct request *request, const char *method, const char *path)
 {
     const char *length = request_header(request, "Content-Length");
@@ -177,7 +186,7 @@ static enum MHD_Result take_head(struct request *request, const char *method, co
         check_size(request, size, "");
     if (request->reply == NULL || may_drain(request, size))
         return MHD_YES;
-    return MHD_queue_response(request->connection, request->status, request->reply);
+    return send_reply(request);
 }
 
 static void drop_body(struct request *request)
@@ -230,7 +239,7 @@ static enum MHD_Result serve(void *argument, struct MHD_Connection *theirs, cons
     if (request->reply == NULL && !request->has_begun)
         begin(argument, request);
     if (request->reply != NULL)
-        return MHD_queue_response(theirs, request->status, request->reply);
+        return send_reply(request);
     request_sleep(request);
     return MHD_YES;
 }
@@ -250,9 +259,12 @@ struct server *server_new(const struct settings *settings, struct madkv *kv, int
     struct server *self = wire_alloc(sizeof *self);
     *self = (struct server){.front.settings = *settings, .loop = loop_open()};
     self->front.store = store_new(kv, self->loop);
+    self->front.metrics = metrics_new();
+    const unsigned flags =
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (settings->has_tls ? MHD_USE_TLS : 0);
     /* clang-format off */
-    self->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL,
-        serve, self,
+    self->daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, self,
+        MHD_OPTION_ARRAY, tls_options(),
         MHD_OPTION_LISTEN_SOCKET, listener,
         MHD_OPTION_CONNECTION_LIMIT, (unsigned)settings->connections + SERVER_SURPLUS,
         MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
@@ -282,15 +294,23 @@ static void tick(struct server *self, int64_t now_ms)
             stream_keep_alive(request, now_ms);
     }
     holds_expire(&self->front, now_ms);
+    metrics_expire(self->front.metrics, now_ms);
+    tls_refresh();
 }
 
-/* MHD_run comes last, because it must follow each request_wake. */
+/* MHD_run comes last, because it must follow each request_wake.
+ *
+ * libmicrohttpd 0.9.75 claims to have work all the while that a TLS handshake waits for its client.
+ * So the loop rests for a millisecond after every few turns in which no descriptor was ready. */
 static void turn(struct server *self, int wait_ms)
 {
     MHD_UNSIGNED_LONG_LONG theirs_ms;
     if (MHD_get_timeout(self->daemon, &theirs_ms) == MHD_YES && theirs_ms < (unsigned)wait_ms)
         wait_ms = (int)theirs_ms;
-    loop_turn(self->loop, wait_ms);
+    if (wait_ms == 0 && self->front.settings.has_tls && ++self->hasty_turns % HASTY_TURNS_MAX == 0)
+        wait_ms = 1;
+    if (loop_turn(self->loop, wait_ms))
+        self->hasty_turns = 0;
     const int64_t now_ms = loop_now_ms();
     if (now_ms >= self->tick_ms)
         tick(self, now_ms);
@@ -349,6 +369,7 @@ void server_end(struct server **server)
     MHD_stop_daemon(self->daemon);
     store_free(&self->front.store);
     holds_free(&self->front);
+    metrics_free(&self->front.metrics);
     close(self->loop);
     free(self);
     *server = NULL;

@@ -52,6 +52,7 @@ void stream_new(struct request *request, void (*fill)(void *owner))
 {
     request->stream = wire_alloc(sizeof *request->stream);
     *request->stream = (struct stream){.fill = fill};
+    request->front->streams++;
     /* Some clients show the status only once the body has begun. */
     add_text(request->stream, "retry: 1000\n\n");
 }
@@ -143,8 +144,10 @@ void stream_keep_alive(struct request *request, int64_t now_ms)
 
 void stream_free(struct request *request)
 {
-    if (request->stream != NULL)
-        wire_writer_free(&request->stream->batch);
+    if (request->stream == NULL)
+        return;
+    request->front->streams--;
+    wire_writer_free(&request->stream->batch);
     free(request->stream);
     request->stream = NULL;
 }

@@ -4,6 +4,7 @@
 
 #include "client/http/call.h"
 #include "client/http/loop.h"
+#include "client/http/metrics.h"
 
 enum {
     WAIT_MS_MAX = 30000, /* proxies give up on a reply after a minute */
@@ -15,6 +16,7 @@ static void reply_held(struct request *request, uint64_t token, int64_t from_ms,
 {
     const int64_t waited_ms = from_ms - request->began_ms;
     json_t *reply = json_pack("{ss}", "outcome", "applied");
+    metrics_note_held(request, from_ms + valid_ms);
     json_set_version(reply, "token", token);
     json_object_set_new(reply, "deadline_ms",
                         json_integer(waited_ms - waited_ms / DRIFT - 1 + valid_ms));
@@ -23,6 +25,8 @@ static void reply_held(struct request *request, uint64_t token, int64_t from_ms,
 
 static void reply_released(struct request *request, bool was_held)
 {
+    if (was_held)
+        metrics_note_held(request, 0);
     request_reply_json(request, MHD_HTTP_OK,
                        json_pack("{sssb}", "outcome", "applied", "found", was_held), true);
 }

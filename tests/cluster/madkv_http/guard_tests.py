@@ -67,7 +67,7 @@ def test_http_needs_a_token_beyond_loopback(place):
         call = functools.partial(front.web().call, Host="madkv.example")
         for given in ("", TOKEN, "Bearer ", f"Bearer {TOKEN[:-1]}?", f"Bearer {TOKEN}x", f"Basic  {TOKEN}"):
             call("PUT", "/v1/keys/k", "v", Authorization=given).refused(401, "unauthorized")
-        for path in ("/v1/keys/k", "/v1/keys", "/v1/watch", "/v1/locks/k", "/live/../v1/keys"):
+        for path in ("/v1/keys/k", "/v1/keys", "/v1/watch", "/v1/locks/k", "/metrics", "/live/../v1/keys"):
             call("GET", path).refused(401, "unauthorized")
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}").refused(404, "not_found")
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}", Origin=PAGE).refused(403, "forbidden")
