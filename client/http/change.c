@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/http/call.h"
+#include "client/http/loop.h"
 #include "wire/base/hash.h"
 #include "wire/base/limits.h"
 
@@ -30,6 +31,15 @@ struct running {
     enum refusal why;                    /* why the check changed nothing */
     size_t which;                        /* the condition or operation that was the cause */
     const char *message;                 /* the same in words */
+};
+
+/* An add with MADKV_IF_NEW, which may have to run again. */
+struct guessing {
+    struct running running;                                          /* all else */
+    struct madkv_guard guards[CHANGE_KEY_GUARDS + CHANGE_SPARE + 1]; /* the guess is the last */
+    struct madkv_effect effects[1 + CHANGE_SPARE];                   /* the add is the first */
+    size_t guard_count, effect_count;                                /* of the whole check */
+    uint64_t new_ttl_ms;                                             /* that a new key gets */
 };
 
 /* --- replies ---------------------------------------------------------------------------------- */
@@ -128,6 +138,48 @@ static void answer_check(struct call *call, const struct madkv_result *result)
     }
 }
 
+/* --- a TTL for a new key ---------------------------------------------------------------------- */
+
+static void guess(struct guessing *self, bool is_new)
+{
+    struct request *request = self->running.call.request;
+    struct store_ticket *ticket = &self->running.call.ticket;
+    self->guards[self->guard_count - 1] =
+        (struct madkv_guard){.kind = is_new ? MADKV_ABSENT : MADKV_PRESENT,
+                             .key = request->key.data,
+                             .key_size = request->key.size};
+    self->effects[0].life_ms = is_new ? self->new_ttl_ms : MADKV_KEEP;
+    request_choose(request, ticket);
+    request_expect(request, ticket,
+                   madkv_start_check(ticket->kv, self->guards, self->guard_count, self->effects,
+                                     self->effect_count, &ticket->number));
+}
+
+static void answer_guess(struct call *call, const struct madkv_result *result)
+{
+    struct guessing *self = (struct guessing *)call;
+    struct request *request = call->request;
+    const bool is_late =
+        request->timeout_ms != 0 && loop_now_ms() - request->began_ms >= request->timeout_ms;
+    if (result->checked.end != MADKV_NOT_HELD || result->checked.which != self->guard_count - 1)
+        answer_check(call, result);
+    else if (call->is_cancelled || is_late)
+        request_refuse(request, REFUSAL_UNAVAILABLE, "%s",
+                       is_late ? "timeout: nothing was added" : "the connection was closed");
+    else
+        guess(self, self->effects[0].life_ms == MADKV_KEEP);
+}
+
+static void begin_guessing(struct guessing *self, const struct change *whole)
+{
+    self->guard_count = whole->guard_count + 1;
+    self->effect_count = whole->effect_count;
+    self->new_ttl_ms = whole->effects[0].life_ms - MADKV_IF_NEW(0);
+    memcpy(self->guards, whole->guards, whole->guard_count * sizeof *self->guards);
+    memcpy(self->effects, whole->effects, whole->effect_count * sizeof *self->effects);
+    guess(self, false);
+}
+
 /* --- beginning -------------------------------------------------------------------------------- */
 
 static void hash_part(crypto_generichash_state *state, const uint64_t numbers[3], struct span key,
@@ -211,7 +263,10 @@ static bool add_record(struct running *self, const struct change *own, struct ch
 
 void change_begin(struct request *request, const struct change *change)
 {
-    struct running *self = call_new(request, sizeof *self, answer_check);
+    const bool guesses =
+        !change->is_transaction && change->effects[0].life_ms - MADKV_IF_NEW(0) <= TTL_MS_MAX;
+    struct running *self = guesses ? call_new(request, sizeof(struct guessing), answer_guess)
+                                   : call_new(request, sizeof *self, answer_check);
     struct store_ticket *ticket = &self->call.ticket;
     struct change whole = *change;
     self->guard_count = change->guard_count;
@@ -219,7 +274,11 @@ void change_begin(struct request *request, const struct change *change)
     self->is_transaction = change->is_transaction;
     for (size_t i = 0; i < change->effect_count; i++)
         self->writes |= change->effects[i].kind != MADKV_DO_GET;
-    if (add_fence(self, &whole) && add_record(self, change, &whole))
+    if (!add_fence(self, &whole) || !add_record(self, change, &whole))
+        return;
+    if (guesses)
+        begin_guessing((struct guessing *)self, &whole);
+    else
         request_expect(request, ticket,
                        madkv_start_check(ticket->kv, whole.guards, whole.guard_count, whole.effects,
                                          whole.effect_count, &ticket->number));

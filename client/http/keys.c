@@ -144,7 +144,7 @@ static bool add_conditions(struct request *request, struct change *change)
 /* effect: its TTL is the one without ttl_ms. */
 static void write_key(struct request *request, struct madkv_effect effect)
 {
-    struct madkv_guard guards[2 + CHANGE_SPARE];
+    struct madkv_guard guards[CHANGE_KEY_GUARDS + CHANGE_SPARE];
     struct madkv_effect effects[1 + CHANGE_SPARE] = {effect};
     struct change change = {.guards = guards, .effects = effects, .effect_count = 1};
     int64_t ttl_ms = 0;
@@ -173,7 +173,15 @@ void keys_delete(struct request *request)
 void keys_add(struct request *request)
 {
     struct madkv_effect add = {.kind = MADKV_DO_ADD, .amount = 1, .life_ms = MADKV_KEEP};
-    if (request_number(request, PARAMETER_BY, INT64_MIN, INT64_MAX, &add.amount))
+    int64_t new_ttl_ms = 0;
+    if (!request_number(request, PARAMETER_BY, INT64_MIN, INT64_MAX, &add.amount) ||
+        !request_number(request, PARAMETER_NEW_TTL_MS, 1, TTL_MS_MAX, &new_ttl_ms))
+        return;
+    if (new_ttl_ms != 0)
+        add.life_ms = MADKV_IF_NEW(new_ttl_ms);
+    if (new_ttl_ms != 0 && request->parameters[PARAMETER_TTL_MS].data != NULL)
+        request_refuse(request, REFUSAL_INVALID, "given ttl_ms and new_ttl_ms, expected one");
+    else
         write_key(request, add);
 }
 

@@ -83,7 +83,8 @@ static const struct wire_flag FLAGS[] = {
      .max = 1000000},
     {.name = "buffer_mb",
      .argument = "MIB",
-     .help = "memory for large bodies, replies and events, all together",
+     .help = "memory for large bodies, replies and events, all together; and as much for the calls "
+             "that wait for the cluster",
      .number = &given.buffer_mb,
      .min = 16,
      .max = 1 << 20},

@@ -77,6 +77,7 @@ paths:
       parameters:
         - {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
         - $ref: "#/components/parameters/ttl_ms"
+        - {name: new_ttl_ms, in: query, description: A TTL that only a new key gets., schema: {type: integer, format: int64, minimum: 1}}
         - $ref: "#/components/parameters/lock"
         - $ref: "#/components/parameters/token"
         - $ref: "#/components/parameters/If-Match"
@@ -408,11 +409,11 @@ components:
           type: array
           maxItems: 1024
           items:
-            description: A key, and a value for put. "by" is for add, and ttl_ms for put, add and set_ttl.
+            description: A key, and a value for put. "by" is only for add, which adds 1 without it. ttl_ms is for put, add and set_ttl.
             allOf: [{$ref: "#/components/schemas/key"}, {$ref: "#/components/schemas/value"}]
             required: [op]
             properties:
               op: {enum: [get, put, delete, add, set_ttl]}
-              by: {type: integer, format: int64, default: 1}
+              by: {type: integer, format: int64}
               ttl_ms: {type: integer, format: int64, minimum: 1}
             unevaluatedProperties: false

@@ -23,6 +23,7 @@ const char *const PARAMETER_NAMES[PARAMETERS] = {
     [PARAMETER_LIMIT] = "limit",
     [PARAMETER_LOCK] = "lock",
     [PARAMETER_NAME] = "name",
+    [PARAMETER_NEW_TTL_MS] = "new_ttl_ms",
     [PARAMETER_OUTAGES] = "outages",
     [PARAMETER_PLACE] = "place",
     [PARAMETER_PREFIX] = "prefix",
@@ -295,8 +296,9 @@ bool request_choose(struct request *self, struct store_ticket *ticket)
 bool request_expect(struct request *self, struct store_ticket *ticket, enum madkv_outcome outcome)
 {
     if (outcome != MADKV_OK)
-        return request_refuse(self, refusal_of(ticket->kv, outcome), "%s",
-                              madkv_problem(ticket->kv));
+        return request_refuse(self, refusal_of(ticket->kv, outcome), "%s%s",
+                              madkv_problem(ticket->kv),
+                              outcome == MADKV_FULL ? "; --buffer_mb sets that" : "");
     store_expect(self->front->store, ticket);
     return true;
 }

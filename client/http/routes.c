@@ -46,7 +46,7 @@ static const struct route ROUTES[] = {
     {"PUT", "/v1/keys/", keys_put, VALUE_BYTES_MAX, WRITE | P(TTL_MS), ALL_HEADERS},
     {"DELETE", "/v1/keys/", keys_delete, 0, WRITE, ALL_HEADERS},
     {"GET", "/v1/keys", keys_list, 0, RANGE, ALL_HEADERS},
-    {"POST", "/v1/counters/", keys_add, 0, WRITE | P(BY) | P(TTL_MS), ALL_HEADERS},
+    {"POST", "/v1/counters/", keys_add, 0, WRITE | P(BY) | P(TTL_MS) | P(NEW_TTL_MS), ALL_HEADERS},
     {"POST", "/v1/txn", txn_run, TRANSACTION_BYTES_MAX, WRITE, IDEMPOTENCY_KEY},
     {"GET", "/v1/watch", watch_begin, 0, WATCH, ALL_HEADERS},
     {"POST", "/v1/locks/", hold_lock, MADKV_HOLDER_BYTES_MAX, CALL | P(TTL_MS) | P(WAIT_MS), 0},

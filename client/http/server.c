@@ -258,7 +258,7 @@ struct server *server_new(const struct settings *settings, struct madkv *kv, int
 {
     struct server *self = wire_alloc(sizeof *self);
     *self = (struct server){.front.settings = *settings, .loop = loop_open()};
-    self->front.store = store_new(kv, self->loop);
+    self->front.store = store_new(kv, self->loop, settings->buffer_bytes);
     self->front.metrics = metrics_new();
     const unsigned flags =
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (settings->has_tls ? MHD_USE_TLS : 0);

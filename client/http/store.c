@@ -10,7 +10,7 @@
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 
-enum { QUEUE_BYTES = 64 << 20 }; /* for unfinished calls; beyond it a call gets MADKV_FULL */
+enum { QUEUE_BYTES_MIN = 64 << 20 }; /* so that one partition takes several large transactions */
 
 static const size_t ROOM[STORE_KINDS] = {
     [STORE_CALL] = SIZE_MAX, [STORE_WATCH] = MADKV_WATCHES_MAX, [STORE_LEASE] = MADKV_LEASES_MAX};
@@ -80,10 +80,10 @@ static struct store_handle *handle_new(const struct store *self, struct madkv *k
     return NULL;
 }
 
-struct store *store_new(struct madkv *kv, int loop)
+struct store *store_new(struct madkv *kv, int loop, size_t queue_bytes)
 {
     struct store *self = wire_alloc(sizeof *self);
-    madkv_set_queue(kv, QUEUE_BYTES);
+    madkv_set_queue(kv, queue_bytes < QUEUE_BYTES_MIN ? QUEUE_BYTES_MIN : queue_bytes);
     madkv_set_ordered(kv, false);        /* a connection makes one call at a time */
     madkv_set_manual_renewal(kv, false); /* a manual one changes the version, which is the token */
     self->loop = loop;

@@ -23,8 +23,8 @@ struct store_ticket {
     void *owner; /* the argument of `hear` */
 };
 
-/* Takes over the handle, and has the loop (loop.h) deliver all results. */
-struct store *store_new(struct madkv *kv, int loop);
+/* Takes over the handle, and has the loop (loop.h) deliver all results. queue_bytes: for unfinished calls; beyond them a call gets MADKV_FULL. */
+struct store *store_new(struct madkv *kv, int loop, size_t queue_bytes);
 /* Releases no lease: each one that is left ends with its TTL. */
 void store_free(struct store **store);
 

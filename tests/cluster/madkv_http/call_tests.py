@@ -2,8 +2,10 @@
 
 import base64
 import contextlib
+import json
 import random
 import re
+import select
 from urllib.parse import quote
 
 from harness import run
@@ -48,6 +50,41 @@ def test_http_keys_have_etags_conditions_and_ttls(place):
         call("POST", "/v1/counters/n?by=-2").refused(409, "no_number", "64 bits")
         call("PUT", "/v1/keys/n", "x").done()
         call("POST", "/v1/counters/n").refused(409, "no_number")
+
+
+def test_http_counter_gives_a_ttl_only_to_a_new_key(place):
+    with place.cluster(1, 2, 1) as cluster, Front(place, "--manager_addrs", cluster.manager_addrs) as front:
+        call, sums = front.web().call, []
+        at_once(lambda web: sums.append(int(web.call("POST", "/v1/counters/n?new_ttl_ms=600000").done()["value"])),
+                [front.web() for _ in range(20)])
+        later = call("POST", "/v1/counters/n?new_ttl_ms=3600000").done()
+        require(sorted(sums) == list(range(1, 21)) and 0 < later["ttl_ms"] <= 600000, f"{sums}, then {later}")
+        call("POST", "/v1/counters/n?new_ttl_ms=1", If_None_Match="*").refused(412, "condition")
+        call("POST", "/v1/counters/n?new_ttl_ms=1&ttl_ms=1").refused(400, "invalid", "expected one")
+        for key in "abcdef":   # the keys and their records lie in both partitions
+            first, again = (call("POST", f"/v1/counters/{key}?new_ttl_ms=600000", Idempotency_Key=key).done()
+                            for _ in range(2))
+            require(first["ttl_ms"] > 0 and again["repeated"] and call("DELETE", f"/v1/keys/{key}").done(), again)
+            require(call("POST", f"/v1/counters/{key}?new_ttl_ms=600000", Idempotency_Key=key).done()["repeated"],
+                    "it was added twice")
+        call("PUT", "/v1/keys/n", "1").done()
+        require("ttl_ms" not in call("POST", "/v1/counters/n?new_ttl_ms=1").done(), "an old key has got a TTL")
+
+
+def test_http_calls_that_wait_for_the_cluster_are_limited_by_the_buffers(place):
+    """One partition gets half of --buffer_mb."""
+    with place.cluster(1, 1, 1) as cluster, \
+            Front(place, "--manager_addrs", cluster.manager_addrs, "--buffer_mb", "100", "--timeout", "0") as front:
+        front.web().call("GET", "/ready").done()
+        cluster.kill("s0.0")
+        puts = [front.web(False).send("PUT", "/v1/keys/k", b"v" * MIB) for _ in range(55)]
+        refused = wait_until("refused", lambda: len(done := select.select([one.socket for one in puts], [], [], 0)[0])
+                             >= 5 and done)
+        require(len(refused) == 5, f"{len(refused)} of 55 were refused")
+        next(one for one in puts if one.socket in refused).reply().refused(503, "busy", "--buffer_mb")
+        for one in puts:
+            one.close()
+        cluster.restart("s0.0")
 
 
 def require_pages(web, ordered):
@@ -193,6 +230,11 @@ def test_http_outcomes_are_honest_and_a_closed_connection_cancels(place):
         write.reply().refused(504, "no_answer")
         read.reply().refused(503, "unavailable")
         cluster.resume("s0.0")
+
+
+def test_openapi_file_gives_no_field_of_a_body_a_default():
+    """A generator of clients makes such a field required, or always sends it."""
+    require('"default"' not in json.dumps(specification()["components"]["schemas"]), "a schema has a default")
 
 
 def test_openapi_file_has_the_paths_methods_and_parameters_of_the_program(place):
