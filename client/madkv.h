@@ -648,8 +648,8 @@ enum madkv_outcome madkv_wait(struct madkv *kv, int64_t timeout_ms, struct madkv
  * other numbers are ignored. Returns MADKV_OK, or MADKV_HUNG_UP for lack of memory. */
 enum madkv_outcome madkv_cancel(struct madkv *kv, uint64_t call);
 /* Lets any number of calls be in flight, for a program that serves many callers. Up to 256 for a partition are under way,
- * and the others wait in its queue, so a dead partition holds up no other. Scans and transactions over partitions share
- * one more queue, and keep no order with other calls.
+ * and the others wait in its queue, so a dead partition holds up no other. Transactions over partitions have a queue
+ * for each set of partitions, up to 128 at a time, and scans have one more. Both keep no order with other calls.
  *
  * bytes: for all unfinished calls together, each with its key, its value and about 250 bytes more. A queue takes a call while
  * it is empty or has fewer bytes than are still free; else the call gets MADKV_FULL. 0, the default: no queues. A clone

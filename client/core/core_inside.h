@@ -567,6 +567,12 @@ bool session_delays_close(struct client_core *core, const struct call *ask);
 void route_make_request(struct client_core *core, struct call *call, uint32_t group, const struct request *before);
 /* Returns true if no partition can have all keys of the call. */
 bool route_is_apart(const struct client_core *core, const struct call *call);
+/* Likewise, and adds the partitions of a check's keys to *set, which has a bit for each. */
+struct partition_set {
+    uint64_t words[WIRE_PARTITION_COUNT_MAX / 64];
+};
+bool route_find_partitions(const struct client_core *core, const struct call *call,
+                           struct partition_set *set);
 /* The partition that owns a key; there has to be a map. */
 uint32_t route_group_of_key(const struct client_core *core, struct span key);
 /* Sends a call to where it belongs, or makes it homeless. */

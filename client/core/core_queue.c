@@ -1,19 +1,28 @@
 /* Queues in front of the core, for a client with any number of callers. See core_inside.h.
  *
- * Each partition has a queue. The calls that need several partitions have one more, and so have
- * those that wait for other transactions. A call leaves its queue when it gets one of the places of
+ * Each partition has a queue, and so has each set of partitions that unfinished transactions need.
+ * Scans have one more, with the transactions that find all SETS_MAX queues in use, and so have the
+ * calls that wait for other transactions. A call leaves its queue when it gets one of the places of
  * the calls under way.
  *
  * A queue may take as many places, and as many bytes, as are still free (Choudhury and Hahne,
  * "Dynamic queue length thresholds for shared-memory packet switches", 1998), and always one call.
  * So a single queue gets half, and the queue of a dead partition leaves the others their share.
+ * A dead partition can be in many sets, so the queues for several partitions get at most three
+ * quarters together.
  *
  * All ordered calls on a key are in one queue, oldest first, so they keep their order. */
 #include "client/core/core_inside.h"
 
 #include <stdlib.h>
 
-enum { QUEUE_SEVERAL = WIRE_PARTITION_COUNT_MAX, QUEUE_TURNS, QUEUE_COUNT };
+enum { SETS_MAX = 128 };
+enum {
+    QUEUE_TURNS = WIRE_PARTITION_COUNT_MAX,
+    QUEUE_SEVERAL, /* this queue and the later ones are for several partitions */
+    QUEUE_SETS,
+    QUEUE_COUNT = QUEUE_SETS + SETS_MAX,
+};
 static_assert(CLIENT_PLACES + QUEUE_COUNT < CLIENT_CALLS_MAX, "the core takes each call");
 
 struct queue {
@@ -28,6 +37,10 @@ struct queues {
     RB_HEAD(by_deadline, call) by_deadline; /* those of them whose timeout has begun */
     uint32_t places;                        /* the sum of all queues */
     size_t bytes;                           /* likewise */
+    uint32_t several_places;                /* the sum of the queues for several partitions */
+    size_t several_bytes;                   /* likewise */
+    struct partition_set sets[SETS_MAX];    /* of the queues from QUEUE_SETS on */
+    uint32_t set_count;                     /* the later ones are empty */
     uint64_t changes;                       /* of the core, when the calls got their queues */
 };
 
@@ -60,26 +73,70 @@ static struct queues *queues_new(const struct client_core *core)
 
 /* --- a call and its queue --------------------------------------------------------------------- */
 
-static struct queue *queue_for(const struct client_core *core, const struct call *call)
+/* Returns the set's queue, or gives it an empty one. */
+static struct queue *queue_of_set(struct queues *self, const struct partition_set *set)
+{
+    struct queue *queues = &self->all[QUEUE_SETS];
+    while (self->set_count > 0 && queues[self->set_count - 1].bytes == 0)
+        self->set_count--;
+    uint32_t vacant = self->set_count;
+    for (uint32_t i = self->set_count; i-- > 0;) {
+        if (queues[i].bytes == 0)
+            vacant = i;
+        else if (memcmp(&self->sets[i], set, sizeof *set) == 0)
+            return &queues[i];
+    }
+    if (vacant == SETS_MAX)
+        return &self->all[QUEUE_SEVERAL];
+    self->set_count += vacant == self->set_count;
+    self->sets[vacant] = *set;
+    return &queues[vacant];
+}
+
+static struct queue *queue_for(struct client_core *core, const struct call *call)
 {
     struct queue *all = core->queues->all;
+    struct partition_set set = {0};
     if (call->may_wait)
         return &all[QUEUE_TURNS];
     if (core->server_groups == 0)
         return &all[0];
-    if (call->op == WIRE_KV_SCAN || route_is_apart(core, call))
+    if (call->op == WIRE_KV_SCAN)
         return &all[QUEUE_SEVERAL];
+    if (route_find_partitions(core, call, &set))
+        return queue_of_set(core->queues, &set);
     return &all[route_group_of_key(core, call->key)];
+}
+
+static bool is_for_several(const struct queues *self, const struct queue *queue)
+{
+    return queue >= &self->all[QUEUE_SEVERAL];
 }
 
 bool queue_is_for_several(const struct client_core *core, const struct call *call)
 {
-    return call->queue == &core->queues->all[QUEUE_SEVERAL];
+    return is_for_several(core->queues, call->queue);
+}
+
+/* Of a queue for several partitions, which has `own` places or bytes of their `sum`. */
+static bool has_its_share(size_t own, size_t sum, size_t limit)
+{
+    return (own + 2 * sum) / 3 * 2 >= limit;
 }
 
 static bool has_place(const struct client_core *core, const struct queue *queue)
 {
-    return queue->places == 0 || queue->places + core->queues->places < core->places;
+    return queue->places == 0 ||
+           (queue->places + core->queues->places < core->places &&
+            !(is_for_several(core->queues, queue) &&
+              has_its_share(queue->places, core->queues->several_places, core->places)));
+}
+
+static bool is_full(const struct queues *self, const struct queue *queue, size_t limit)
+{
+    return queue->bytes > 0 && (queue->bytes + self->bytes >= limit ||
+                                (is_for_several(self, queue) &&
+                                 has_its_share(queue->bytes, self->several_bytes, limit)));
 }
 
 static void enter(struct queues *self, struct call *call, struct queue *queue)
@@ -90,11 +147,15 @@ static void enter(struct queues *self, struct call *call, struct queue *queue)
     self->bytes += bytes;
     queue->places += !call->is_queued;
     self->places += !call->is_queued;
+    if (is_for_several(self, queue)) {
+        self->several_bytes += bytes;
+        self->several_places += !call->is_queued;
+    }
     if (!call->is_queued)
         return;
     TAILQ_INSERT_TAIL(&queue->waiting, call, link);
     /* Later calls on its key pass it now, so it must not take a place in their order after a resize. */
-    call->unordered |= queue == &self->all[QUEUE_SEVERAL];
+    call->unordered |= is_for_several(self, queue);
 }
 
 static void leave(struct queues *self, struct call *call)
@@ -105,6 +166,10 @@ static void leave(struct queues *self, struct call *call)
     self->bytes -= bytes;
     queue->places -= !call->is_queued;
     self->places -= !call->is_queued;
+    if (is_for_several(self, queue)) {
+        self->several_bytes -= bytes;
+        self->several_places -= !call->is_queued;
+    }
     if (call->is_queued)
         TAILQ_REMOVE(&queue->waiting, call, link);
 }
@@ -135,7 +200,7 @@ bool queue_submit(struct client_core *core, struct call *call, const struct clie
         core->queues = queues_new(core);
     struct queues *self = core->queues;
     struct queue *queue = queue_for(core, call);
-    if (queue->bytes > 0 && queue->bytes + self->bytes >= from->queue_bytes)
+    if (is_full(self, queue, from->queue_bytes))
         return false;
     if (TAILQ_EMPTY(&queue->waiting) && has_place(core, queue)) {
         give_place(core, call, queue);
@@ -205,7 +270,8 @@ void queue_advance(struct client_core *core)
         return;
     for (uint32_t i = 0; i == 0 || i < core->server_groups; i++)
         advance(core, &self->all[i]);
-    advance(core, &self->all[QUEUE_SEVERAL]);
+    for (uint32_t i = QUEUE_SEVERAL; i < QUEUE_SETS + self->set_count; i++)
+        advance(core, &self->all[i]);
     advance(core, &self->all[QUEUE_TURNS]);
 }
 

@@ -45,7 +45,7 @@ void route_make_request(struct client_core *core, struct call *call, uint32_t gr
         session_choose(core, call->request, before);
 }
 
-bool route_is_apart(const struct client_core *core, const struct call *call)
+bool route_find_partitions(const struct client_core *core, const struct call *call, struct partition_set *set)
 {
     struct span key;
     bool apart = false;
@@ -54,10 +54,19 @@ bool route_is_apart(const struct client_core *core, const struct call *call)
     struct wire_check *check = wire_alloc(sizeof *check); /* the program's stack may be small */
     bool decodes = (call->op == WIRE_KV_READ ? wire_read_decode(call->value, &(struct wire_read){0}, check)
                                              : wire_check_decode(call->value, check)) == WIRE_OK;
-    for (size_t i = 0; decodes && wire_check_key(check, i, &key); i++)
-        apart |= route_group_of_key(core, key) != route_group_of_key(core, call->key);
+    const uint32_t home = route_group_of_key(core, call->key);
+    for (size_t i = 0; decodes && wire_check_key(check, i, &key); i++) {
+        const uint32_t partition = route_group_of_key(core, key);
+        set->words[partition / 64] |= UINT64_C(1) << partition % 64;
+        apart |= partition != home;
+    }
     free(check);
     return apart;
+}
+
+bool route_is_apart(const struct client_core *core, const struct call *call)
+{
+    return wire_kv_is_check(call->op) && route_find_partitions(core, call, &(struct partition_set){0});
 }
 
 void route_drop_request(struct client_core *core, struct call *call)

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from harness import run
 from keys_tests import keyed_cluster, make_keys
-from madkv_http.web import BROKEN, Front, resolved, served, specification
+from madkv_http.web import BROKEN, Front, Web, resolved, served, specification
 from prefix_tests import add_billing
 from lab.checks import at_once, require, wait_until
 
@@ -85,6 +85,26 @@ def test_http_calls_that_wait_for_the_cluster_are_limited_by_the_buffers(place):
         for one in puts:
             one.close()
         cluster.restart("s0.0")
+
+
+def test_http_dead_partition_delays_no_transaction_that_does_not_need_it(place):
+    """The calls that need it wait for ever."""
+    with place.cluster(1, 3, 1) as cluster, \
+            Front(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "0") as front, \
+            contextlib.ExitStack() as stuck:
+        keys = {}
+        for key in map(str, range(200)):
+            if len(keys) < 3:
+                keys[run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "where",
+                                          key]).succeeded().split()[0]] = key
+        front.web().call("GET", "/v1/keys").done()
+        cluster.kill("s2.0")
+        for first, second in [("s0", "s2"), ("s2", "s1")] * 300:
+            gets = [{"op": "get", "key": keys[name]} for name in (first, second)]
+            stuck.enter_context(Web(front.address, False)).send("POST", "/v1/txn", {"then": gets})
+        front.web().txn(*({"op": "add", "key": keys[name]} for name in ("s0", "s1"))).done()
+        stuck.close()
+        cluster.restart("s2.0")
 
 
 def require_pages(web, ordered):

@@ -27,14 +27,19 @@ static void teardown(void)
 TEST_CASE("client", "core_queue", .setup = setup, .teardown = teardown);
 
 /* Returns a new key of that partition, which is good until the next call. */
-static struct span key_of(uint32_t partition)
+static struct span key_among(uint32_t partitions, uint32_t partition)
 {
     static char key[16];
     static int number;
     do
         snprintf(key, sizeof key, "key%d", number++);
-    while (wire_map_partition(wire_hash_slot(span_text(key)), 2) != partition);
+    while (wire_map_partition(wire_hash_slot(span_text(key)), partitions) != partition);
     return span_text(key);
+}
+
+static struct span key_of(uint32_t partition)
+{
+    return key_among(2, partition);
 }
 
 static uint64_t submit(struct client_call call)
@@ -207,6 +212,62 @@ TEST(test_transaction_over_partitions_holds_up_neither_its_key_nor_a_session)
     serve(call, WIRE_KV_PUT, 0);
     wire_writer_free(&body);
     buf_unref(&key);
+}
+
+/* Reads one key of each of the two partitions. */
+static uint64_t look(uint32_t partitions, uint32_t first, uint32_t second)
+{
+    static struct wire_check check = {.effect_count = 2};
+    struct wire_writer body = {0};
+    struct buf *key = buf_copy(key_among(partitions, first));
+    check.effects[0] = (struct wire_effect){.key = buf_span(key)};
+    check.effects[1] = (struct wire_effect){.key = key_among(partitions, second)};
+    wire_check_encode(&check, &body);
+    const uint64_t call = submit((struct client_call){
+        .op = WIRE_KV_LOOK, .key = buf_span(key), .value = wire_writer_span(&body)});
+    wire_writer_free(&body);
+    buf_unref(&key);
+    return call;
+}
+
+/* Partition 0 is silent. The calls that need it leave a quarter of the places. */
+TEST(test_transactions_that_need_a_silent_partition_hold_up_no_other)
+{
+    enum { PARTITIONS = 6, MANY_PLACES = 64 };
+    world_free(world);
+    world = world_new_with(PARTITIONS, 1, (struct client_core_config){.places = MANY_PLACES});
+    look(PARTITIONS, 1, 0);
+    world_give_map(world);
+    for (uint32_t i = 0; i < 4 * MANY_PLACES; i++) {
+        look(PARTITIONS, 1 + i % (PARTITIONS - 1), 0);
+        world_forget(world);
+    }
+    ck_assert_uint_le(client_core_unfinished(world->core), MANY_PLACES * 3 / 4);
+    for (uint32_t first = 1; first <= 2; first++) {
+        look(PARTITIONS, first, 3);
+        struct sent sent = world_sent_kind(world, WIRE_CALL_READ, first);
+        sent_free(&sent);
+    }
+}
+
+TEST(test_transactions_over_more_sets_of_partitions_than_queues_all_get_their_turn)
+{
+    enum { PARTITIONS = 20 };
+    uint64_t first = 0, last = 0;
+    world_free(world);
+    world = world_new_with(PARTITIONS, 1, (struct client_core_config){.places = PLACES});
+    first = look(PARTITIONS, 1, 0);
+    world_give_map(world);
+    for (uint32_t i = 0; i < PARTITIONS * PARTITIONS; i++) {
+        last = i / PARTITIONS == i % PARTITIONS ? last
+                                                : look(PARTITIONS, i / PARTITIONS, i % PARTITIONS);
+        world_forget(world);
+    }
+    for (uint64_t call = first; call < last; call++) {
+        cancel(call, CLIENT_FAILED);
+        world_forget(world);
+    }
+    ck_assert_uint_eq(client_core_unfinished(world->core), 1);
 }
 
 TEST(test_transaction_that_a_resize_moves_to_another_queue_stays_out_of_the_order)
