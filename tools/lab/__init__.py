@@ -13,6 +13,7 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         checks        `require`, waits, what STATUS says of a node, and a cluster that is judged when it ends
         load          clients that call at random, and their history for madkv-check
         guests        the examples as a load, each with its invariant
+        http_client   a counter, a watch and a lock over madkv-http
         resident      an application that began before an operation, and must work after it
     Faults
         scene         a cluster under load, in which each fault is proved and told
