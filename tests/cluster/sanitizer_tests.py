@@ -16,7 +16,8 @@ import outage_tests
 import quiet_tests
 import sockets_tests
 from harness import need_build
-from madkv_http import call_tests, failover_tests as http_failover_tests, guard_tests, stream_tests
+from madkv_http import call_tests, failover_tests as http_failover_tests, guard_tests, running_tests, stream_tests
+from madkv_http import turn_tests
 
 BOUNDS_A_TIME = quiet_tests.test_sigterm_ends_every_program_under_load
 TSAN = [load_tests.test_history_is_linearizable_at_rf_3,
@@ -28,6 +29,9 @@ ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered
         call_tests.test_http_outcomes_are_honest_and_a_closed_connection_cancels,
         guard_tests.test_http_survives_mutated_requests, guard_tests.test_http_refuses_what_is_too_large_or_too_many,
         stream_tests.test_http_front_end_that_ends_releases_only_the_locks_that_holders_give_up,
+        stream_tests.test_http_client_that_has_closed_its_stream_finds_the_key_free,
+        turn_tests.test_http_lock_outlives_front_ends_and_each_step_may_be_repeated,
+        running_tests.test_http_serves_tls_and_takes_a_renewed_certificate,
         http_failover_tests.test_http_history_is_linearizable_and_holders_never_overlap_under_kills]
 
 
