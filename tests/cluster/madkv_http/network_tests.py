@@ -102,10 +102,11 @@ class Contest:
                 return False
         token, since, until = int(reply["token"]), time.monotonic(), began + reply["deadline_ms"] / 1000
         with self.befalls(source, fate):
-            for _ in range(0 if fate in ("death", "pause") else 4):
+            for _ in range(1 if fate in ("death", "pause") else 4):
                 hold(TTL_S / 4)
                 began, reply = self.ask(source, "PUT", f"{LOCK}&token={token}", TTL_S / 4)
                 until = began + reply["deadline_ms"] / 1000 if "token" in reply else until
+                is_certain &= "token" in reply
             self.terms.append((token, since, min(until, time.monotonic()) if fate == "release" else until))
         if fate == "release":
             wait_until("released", lambda: "found" in self.ask(source, "DELETE", f"/v1/locks/job?token={token}")[1])

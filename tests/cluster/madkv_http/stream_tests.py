@@ -94,9 +94,11 @@ def test_http_watch_tells_of_an_outage_and_of_its_end(place):
 
 
 def test_http_client_that_has_closed_its_stream_finds_the_key_free(place):
-    with served(place) as front:
-        for path, headers in [("/v1/locks/job?wait_ms=0&", {}), ("/v1/leases/w?", {"If_None_Match": "*"})] * 20:
-            with front.web(False).send("POST", path + "ttl_ms=3600000", "v", **headers) as holder:
+    """With three replicas, a read easily passes the release."""
+    with place.cluster(1, 1, 3) as cluster, Front(place, "--manager_addrs", cluster.manager_addrs) as front:
+        tries = [("/v1/locks/job?wait_ms=0&", {})] * 30 + [("/v1/leases/w?", {"If_None_Match": "*"})] * 30
+        for path, headers in tries:
+            with front.web(False).send("POST", path + "ttl_ms=3600000&timeout_ms=60000", "v", **headers) as holder:
                 holder.until("held")
 
 
