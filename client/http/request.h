@@ -21,15 +21,20 @@ struct settings {
     int64_t timeout_ms;      /* of a call that names none; 0: no limit */
     uint64_t idempotency_ms; /* TTL of the record of an Idempotency-Key */
     uint64_t connections;    /* the most that are served */
+    bool has_tls;            /* see tls.h */
     uint64_t buffer_bytes;   /* for large bodies, replies and events together */
 };
 
 /* What all requests share. */
 struct front {
-    struct settings settings; /* from the command line */
-    struct store *store;      /* owned */
-    size_t buffered;          /* the sum of `charged` in requests and holds */
-    LIST_HEAD(, hold) holds;  /* all locks and leases; see hold.h */
+    struct settings settings;   /* from the command line */
+    struct store *store;        /* owned */
+    struct metrics *metrics;    /* owned */
+    size_t connections;         /* that are served */
+    size_t streams;             /* that requests have */
+    size_t buffered;            /* the sum of `charged` in requests and holds */
+    LIST_HEAD(, hold) holds;    /* all locks and leases; see hold.h */
+    LIST_HEAD(, hold) releases; /* those of them that are being released, newest first */
 };
 
 /* The parameters of a query. */
@@ -38,10 +43,14 @@ enum parameter {
     PARAMETER_BY,
     PARAMETER_FROM,
     PARAMETER_FROM_NOW,
+    PARAMETER_ID,
     PARAMETER_KEY,
     PARAMETER_KEYS_ONLY,
     PARAMETER_LIMIT,
     PARAMETER_LOCK,
+    PARAMETER_NAME,
+    PARAMETER_NEW_TTL_MS,
+    PARAMETER_OUTAGES,
     PARAMETER_PLACE,
     PARAMETER_PREFIX,
     PARAMETER_REVERSE,
@@ -63,6 +72,7 @@ enum refusal {
     REFUSAL_METHOD,
     REFUSAL_FENCED,
     REFUSAL_TAKEN,
+    REFUSAL_LOST,
     REFUSAL_NO_NUMBER,
     REFUSAL_CONDITION,
     REFUSAL_TOO_LARGE,
@@ -76,10 +86,11 @@ enum refusal {
 
 /* How the server tells the owner of a request what happens. Each gets request->owner. */
 struct request_hooks {
-    /* The client is gone. has_closed: it has closed the connection itself, so it knows. */
+    /* The client is gone. has_closed: the connection's other end has closed it in order. */
     void (*leave)(void *owner, bool has_closed);
-    void (*stop)(void *owner); /* the program is about to end; may be NULL */
-    void (*end)(void *owner);  /* the request is about to be freed */
+    void (*stop)(void *owner);                 /* the program is about to end; may be NULL */
+    void (*tick)(void *owner, int64_t now_ms); /* twice a second; may be NULL */
+    void (*end)(void *owner);                  /* the request is about to be freed */
 };
 
 struct request {
@@ -89,7 +100,7 @@ struct request {
     int64_t began_ms;                   /* when its headers had arrived, by loop_now_ms */
     const char *origin;                 /* of an allowed web page; NULL: it is from none */
     const struct route *route;          /* NULL: it was refused before it had one */
-    struct span key;                    /* the decoded end of the path; owned */
+    struct span key;                    /* the decoded end of the path, or `name`; owned */
     struct span parameters[PARAMETERS]; /* decoded, each with a NUL behind; owned. NULL: absent */
     int64_t timeout_ms;                 /* of its calls */
     struct wire_writer body;            /* until the route's function has returned */
@@ -100,6 +111,7 @@ struct request {
     struct stream *stream;              /* its reply, if that is a stream; owned */
     struct MHD_Response *reply;         /* NULL: there is none yet; owned */
     unsigned status;                    /* of the reply */
+    bool is_http_1_0;                   /* its request line says so */
     bool has_begun;                     /* the route's function was called */
     bool is_asleep;                     /* its connection is suspended */
 };
@@ -116,6 +128,12 @@ bool request_read_query(struct request *self, unsigned allowed);
 bool request_number(struct request *self, enum parameter which, int64_t min, int64_t max,
                     int64_t *number);
 bool request_switch(struct request *self, enum parameter which, bool *is_on);
+/* Reads the parameter `token`, which must be there. */
+bool request_token(struct request *self, uint64_t *token);
+/* Reads If-None-Match of a write, which takes only "*". */
+bool request_absence(struct request *self, bool *must_be_absent);
+/* Sets the key, the value and the TTL of a lock or lease. They point into the request. */
+bool request_leasing(struct request *self, struct madkv_leasing *what);
 
 /* --- its reply. The first one counts, and wakes the connection. ------------------------------- */
 
