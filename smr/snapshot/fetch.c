@@ -347,6 +347,7 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
     const struct wire_snapshot_denied_body *denied = &m->snapshot_denied;
     if (denied->snapshot == WIRE_SNAPSHOT_PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
         self->offers |= 1u << denied->peer;
+        self->offered_at[denied->peer] = now;
         self->alternative = denied->peer;
         self->has_idle_offer |= !denied->busy && denied->peer != self->peer;
         if (self->state == SMR_FETCH_ASKING)
@@ -564,6 +565,20 @@ static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
         ask_next(self, now, out);
 }
 
+/* Returns `offers` without the peers that have missed two probes which another one has answered: those may have died, too. */
+static unsigned living_offers(const struct smr_fetch *self)
+{
+    wire_time newest = 0;
+    unsigned living = self->offers;
+    for (wire_replica peer = 0; peer < self->replica_count; peer++)
+        newest = wire_time_max(newest, self->offered_at[peer]);
+    for (wire_replica peer = 0; peer < self->replica_count; peer++) {
+        if (newest - self->offered_at[peer] > self->timing.piece * 3 / 2)
+            living &= ~(1u << peer);
+    }
+    return living;
+}
+
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     if (now < leaves_at(self)) {
@@ -582,7 +597,7 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     shun(self, now, BUSY_FOR);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
     if (self->offers != 0)
-        self->without |= ~self->offers;
+        self->without |= ~living_offers(self);
     ask_somebody(self, now, out);
     if (self->state == SMR_FETCH_ASKING)
         smr_out_say(out, false, "replica %u sends no snapshot: asking replica %u", silent, self->peer);

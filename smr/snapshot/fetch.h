@@ -65,6 +65,7 @@ struct smr_fetch {
     unsigned tried;             /* bit per peer that was asked in vain since the leader was */
     unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
     unsigned offers;            /* bit per peer that answered a probe with a new enough snapshot, since `asked` */
+    wire_time offered_at[WIRE_REPLICA_COUNT_MAX]; /* when each of those peers answered last */
     bool has_idle_offer;        /* one of them is neither busy nor the asked one */
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */

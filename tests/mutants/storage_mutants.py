@@ -5,6 +5,7 @@ TXN = "actors/storage/tree/base_txn.c"
 ROOM, FETCH = "smr/applier/applier_room.c", "smr/snapshot/fetch.c"
 
 STORAGE_MUTANTS: list[tuple[str, ...]] = [
+    ("fetch: turns to a peer that has stopped answering", FETCH, "~living_offers(self)", "~self->offers", "unit-smr"),
     ("runs: filter is never cleared", "actors/storage/base_runs.c",
      "run_filter_clear(self->filter, self->runs.end);", "(void)self;", "unit-runs"),
     ("actors: thread sleeps without a last look", "actors/runtime/runtime.c",

@@ -61,6 +61,33 @@ TEST(test_begun_snapshot_is_given_up_once_each_peer_has_been_silent)
     ck_assert_uint_eq(counters.fetches_restarted, 1);
 }
 
+static void offer(wire_replica peer, wire_time now)
+{
+    smr_fetch_denied(
+        &fetch, now,
+        &FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+              .snapshot_denied = {.peer = peer, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}),
+        &out);
+}
+
+/* Replica 1 has sent pieces for three seconds. Replica 2 goes on answering probes, or falls silent. */
+TEST_LOOP(test_fetch_leaves_a_silent_peer_for_one_that_still_answers, 0, 2)
+{
+    fetch.replica_count = 5;
+    fetch.at.snapshot = SLOT;
+    fetch.spent = 3 * WIRE_SECOND;
+    offer(2, 1);
+    while (counters.servers_given_up == 0) {
+        const wire_time now = fetch.deadline;
+        want(now);
+        smr_fetch_wake(&fetch, now, &out);
+        offer(3, now);
+        if (_i == 0)
+            offer(2, now);
+    }
+    ck_assert_uint_eq(fetch.peer, _i == 0 ? 2 : 3);
+}
+
 /* Both peers have offered a snapshot, for which the disk had no room. */
 TEST_LOOP(test_state_that_has_become_as_new_as_the_snapshot_is_not_discarded, 0, 2)
 {
