@@ -46,6 +46,28 @@ TEST(test_times_are_read_as_people_type_them)
     }
 }
 
+TEST(test_capital_m_is_a_month_only_in_the_period_that_is_kept)
+{
+    static const char *const cases[][2] = {
+        {"1M", "31 days"},
+        {"2 M 1m", "62 days 1 minute"},
+        {"1 Month", "31 days"},
+        {"1m", "1 minute"},
+        {"90MIN", "1 hour 30 minutes"},
+        {"36H", "1 day 12 hours"},
+        {"2500MS", "2 seconds 500 ms"},
+    };
+    char text[WHEN_SPAN_BYTES];
+    uint64_t ms = 0;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        ck_assert(when_parse_period(cases[i][0], &ms));
+        ck_assert_str_eq(when_span_text(ms, text), cases[i][1]);
+        ck_assert_int_eq(when_has_capital_m(cases[i][0]), i < 2);
+    }
+    ck_assert(when_parse("1M ago", NOW_MS, &ms) == NULL && ms == NOW_MS - MINUTES(1));
+    ck_assert(!when_has_capital_m("3:04 PM"));
+}
+
 TEST(test_ambiguous_and_impossible_times_are_refused)
 {
     static const char *const cases[][2] = {

@@ -82,11 +82,13 @@ static void tidy_beside(const char *path)
 static int run_follower(const struct admin *admin, const char *path)
 {
     struct follow_flags given = {.rate_mb = rate_mb};
-    if (!when_parse_span(keep_for == NULL ? "7d" : keep_for, &given.keep_ms))
-        wire_flags_fail(admin->program, "keep_for", keep_for, "a time such as 36h or 7d");
+    if (!when_parse_period(keep_for == NULL ? "7d" : keep_for, &given.keep_ms))
+        wire_flags_fail(admin->program, "keep_for", keep_for, "a time such as 36h, 7d or 1 month");
     if (!when_parse_span(every == NULL ? "5s" : every, &given.every_ms) ||
         given.every_ms < FOLLOW_EVERY_MS_MIN || given.every_ms > FOLLOW_EVERY_MS_MAX)
         wire_flags_fail(admin->program, "every", every, "a time from 100ms to 1h, such as 5s");
+    if (every != NULL && when_has_capital_m(every))
+        wire_warn("--every: M is read as minutes");
     return follow(admin, path, &given);
 }
 
@@ -137,7 +139,7 @@ static const struct wire_flag flags[] = {
      .on = &follows},
     {.name = "keep_for",
      .argument = "TIME",
-     .help = "of backup --follow: how far back moments stay (default: 7d)",
+     .help = "of backup --follow: how far back moments stay; M is a month (default: 7d)",
      .text = &keep_for},
     {.name = "every",
      .argument = "TIME",

@@ -292,8 +292,10 @@ static int begin_stream(struct taking *self, uint32_t partition)
                                                .giver = (wire_replica)self->givers[partition],
                                                .file = &self->cut->files[partition],
                                                .settle = self->cut->settle};
-    if (self->cut->is_replayable)
+    if (self->cut->is_replayable) { /* only a whole image names its incarnation */
         self->streams[partition].start = &self->cut->start;
+        self->streams[partition].at.incarnation = incarnation;
+    }
     int status = archive_file_create(self->place, partition, &self->cut->files[partition]);
     if (!takes_part(self, partition)) {
         self->streams[partition].state = STREAM_DONE; /* its file stays empty */

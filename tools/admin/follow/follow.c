@@ -449,7 +449,9 @@ int follow(const struct admin *admin, const char *path, const struct follow_flag
         sigaction(SIGTERM, &action, NULL);
         status = open_tape(self, path);
         if (status == WIRE_EXIT_OK) {
-            wire_say("following cluster %016" PRIx64 " into '%s'", self->shape.map.cluster, path);
+            char kept[WHEN_SPAN_BYTES];
+            wire_say("following cluster %016" PRIx64 " into '%s', which keeps the last %s",
+                     self->shape.map.cluster, path, when_span_text(flags->keep_ms, kept));
             status = run(self);
         }
         const int of_closing = tape_close(&self->tape);

@@ -17,11 +17,15 @@ const char *until_given;
 uint64_t until_take(const struct admin *admin)
 {
     static uint64_t time_ms; /* "10m ago" means the same for the whole command */
-    const char *expected = until_given == NULL || time_ms != 0
-                               ? NULL
-                               : when_parse(until_given, when_now_ms(), &time_ms);
+    char when[WHEN_BYTES];
+    if (until_given == NULL || time_ms != 0)
+        return time_ms;
+    const char *expected = when_parse(until_given, when_now_ms(), &time_ms);
     if (expected != NULL)
         wire_flags_fail(admin->program, "until", until_given, "%s", expected);
+    if (when_has_capital_m(until_given))
+        wire_warn("--until: M is read as minutes, so the time is %s; for a month, give '31d ago'",
+                  when_text(time_ms, when));
     return time_ms;
 }
 

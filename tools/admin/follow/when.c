@@ -1,6 +1,7 @@
 #include "tools/admin/follow/when.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -12,6 +13,7 @@ enum {
     MINUTE_S = 60,
     HOUR_S = 3600,
     DAY_S = 86400,
+    MONTH_S = 31 * DAY_S,
     NUMBER_DIGITS_MAX = 10,
 };
 
@@ -78,8 +80,22 @@ static uint64_t take_fraction(const char **at)
 
 /* --- lengths of time -------------------------------------------------------------------------- */
 
+static bool is_capital_m(const char *at)
+{
+    return at[0] == 'M' && !isalpha((unsigned char)at[1]);
+}
+
+bool when_has_capital_m(const char *text)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        if (at > text && !isalpha((unsigned char)at[-1]) && is_capital_m(at))
+            return true;
+    }
+    return false;
+}
+
 /* Returns its milliseconds, or 0. */
-static uint64_t take_unit(const char **at)
+static uint64_t take_unit(const char **at, bool has_months)
 {
     static const struct {
         const char *words[5];
@@ -91,6 +107,9 @@ static uint64_t take_unit(const char **at)
         {{"d", "day", "days"}, DAY_S},
         {{"w", "week", "weeks"}, (uint64_t)7 * DAY_S},
     };
+    if (has_months && (take_word(at, "month") || take_word(at, "months") ||
+                       (is_capital_m(*at + strspn(*at, " ")) && take_word(at, "m"))))
+        return (uint64_t)MONTH_S * 1000;
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         for (size_t k = 0; k < 5 && units[i].words[k] != NULL; k++) {
             if (take_word(at, units[i].words[k]))
@@ -100,12 +119,12 @@ static uint64_t take_unit(const char **at)
     return take_word(at, "ms") ? 1 : 0;
 }
 
-static bool take_span(const char **at, uint64_t *span_ms)
+static bool take_span(const char **at, bool has_months, uint64_t *span_ms)
 {
     uint64_t number;
     *span_ms = 0;
     while (take_digits(at, NUMBER_DIGITS_MAX - 1, &number) > 0) {
-        const uint64_t thousandths = take_fraction(at), unit_ms = take_unit(at);
+        const uint64_t thousandths = take_fraction(at), unit_ms = take_unit(at, has_months);
         *span_ms += number * unit_ms + thousandths * unit_ms / 1000;
         if (unit_ms == 0 || *span_ms > SPAN_MS_MAX)
             return false;
@@ -115,7 +134,35 @@ static bool take_span(const char **at, uint64_t *span_ms)
 
 bool when_parse_span(const char *text, uint64_t *span_ms)
 {
-    return take_span(&text, span_ms) && *text == '\0';
+    return take_span(&text, false, span_ms) && *text == '\0';
+}
+
+bool when_parse_period(const char *text, uint64_t *span_ms)
+{
+    return take_span(&text, true, span_ms) && *text == '\0';
+}
+
+char *when_span_text(uint64_t span_ms, char text[WHEN_SPAN_BYTES])
+{
+    static const struct {
+        const char *word;
+        uint32_t ms;
+    } units[] = {{"day", DAY_S * 1000},
+                 {"hour", HOUR_S * 1000},
+                 {"minute", MINUTE_S * 1000},
+                 {"second", 1000},
+                 {"ms", 1}};
+    int size = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        const uint64_t count = span_ms / units[i].ms;
+        span_ms %= units[i].ms;
+        if (count > 0)
+            size += snprintf(text + size, (size_t)(WHEN_SPAN_BYTES - size), "%s%" PRIu64 " %s%s",
+                             size > 0 ? " " : "", count, units[i].word,
+                             count > 1 && units[i].ms > 1 ? "s" : "");
+    }
+    return text;
 }
 
 /* --- dates ------------------------------------------------------------------------------------ */
@@ -261,7 +308,7 @@ const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
         *time_ms = now_ms;
     } else if (take_char(&at, '@') && take_digits(&at, NUMBER_DIGITS_MAX, &number) > 0) {
         *time_ms = number * 1000 + take_fraction(&at);
-    } else if (take_span(&at, &number) && take_word(&at, "ago") && number < now_ms) {
+    } else if (take_span(&at, false, &number) && take_word(&at, "ago") && number < now_ms) {
         *time_ms = now_ms - number;
     } else {
         problem = parse_date(text, now_ms, time_ms);
