@@ -9,25 +9,40 @@
 #include "wire/log/batch.h"
 
 #define HOLD_TIME (WIRE_SECOND * 24 * 3600) /* after the backup's last question */
-#define RIVAL_TIME (60 * WIRE_SECOND) /* then a backup that is further on takes the hold over */
 #define LAG_MS_MAX (UINT64_C(1) << 40)
 
-/* Of two backups, the log waits for the slower one, and STATUS shows the newest moment. */
-static void note(struct followed *self, wire_time now, const struct wire_log_ask_body *ask)
+static size_t count_followers(const struct keeper *self)
 {
-    const bool is_first = self->hold == 0;
+    size_t count = 0;
+    while (count < WIRE_FOLLOWERS_MAX && self->followed[count].hold != 0)
+        count++;
+    return count;
+}
+
+/* Returns the backup's entry, else a free one, else that of the longest silence. */
+static struct followed *entry_for(struct keeper *self, uint64_t backup)
+{
+    struct followed *oldest = self->followed;
+    for (size_t i = 0; i < WIRE_FOLLOWERS_MAX; i++) {
+        struct followed *entry = &self->followed[i];
+        if (entry->hold == 0 || entry->backup == backup)
+            return entry;
+        oldest = entry->asked_at < oldest->asked_at ? entry : oldest;
+    }
+    return oldest;
+}
+
+/* Each backup has an entry of its own, so that a live one hides no dead one. `unfollow` frees all
+ * entries, and the live backups take new ones with their next questions. */
+static void note(struct keeper *self, const struct wire_log_ask_body *ask)
+{
     const uint64_t lag_ms = ask->lag_ms < LAG_MS_MAX ? ask->lag_ms : LAG_MS_MAX;
-    const wire_time moment_at = now - (wire_time)lag_ms * WIRE_MS;
-    if (is_first || moment_at > self->moment_at || ask->backup == self->moment_of) {
-        self->moment_at = moment_at;
-        self->moment_of = ask->backup;
-    }
-    if (is_first || ask->backup == self->backup || ask->hold <= self->hold ||
-        now - self->asked_at >= RIVAL_TIME) {
-        self->backup = ask->backup;
-        self->hold = ask->hold;
-        self->asked_at = now;
-    }
+    if (ask->hold == 0)
+        memset(self->followed, 0, sizeof self->followed);
+    else
+        *entry_for(self, ask->backup) =
+            (struct followed){ask->hold, ask->backup, self->now,
+                              self->now - (wire_time)lag_ms * WIRE_MS, ask->problems};
 }
 
 /* Returns true if the backup's log is of another history, as after all disks went back in time. */
@@ -43,7 +58,7 @@ void follow_receive_ask(struct keeper *self, const struct wire_message *m, struc
 {
     const struct wire_log_ask_body *ask = &m->log_ask;
     bool lacks = false;
-    note(&self->followed, self->now, ask);
+    note(self, ask);
     if (self->marks.doubt == WIRE_DOUBT_DIVERGED)
         return;
     wire_writer_clear(&self->scratch);
@@ -60,17 +75,40 @@ void follow_receive_ask(struct keeper *self, const struct wire_message *m, struc
 
 wire_slot follow_lets_go(const struct keeper *self, wire_time now)
 {
-    const struct followed *followed = &self->followed;
-    if (followed->hold == 0 || now - followed->asked_at >= HOLD_TIME ||
-        followed->hold < self->hard.cut)
-        return UINT64_MAX;
-    return followed->hold - 1;
+    wire_slot unneeded = UINT64_MAX;
+    for (size_t i = 0; i < count_followers(self); i++) {
+        const struct followed *entry = &self->followed[i];
+        if (now - entry->asked_at < HOLD_TIME && entry->hold >= self->hard.cut &&
+            entry->hold - 1 < unneeded)
+            unneeded = entry->hold - 1;
+    }
+    return unneeded;
+}
+
+static void add_figure(struct wire_writer *out, size_t index, const char *what, uint64_t number)
+{
+    static_assert(WIRE_FOLLOWERS_MAX <= 10, "the index is one digit");
+    char name[WIRE_FIGURE_NAME_MAX + 1], prefix[] = "acceptor.backup_0";
+    prefix[sizeof prefix - 2] = (char)('0' + index);
+    wire_figure_name(name, prefix, '_', what);
+    wire_figure_number(out, name, number);
 }
 
 void follow_figures(const struct keeper *self, wire_time now, struct wire_writer *out)
 {
-    wire_figure_number(out, "acceptor.followed_slot", self->followed.hold);
-    if (self->followed.hold != 0)
-        wire_figure_number(out, "acceptor.followed_lag_ms",
-                           (uint64_t)((now - self->followed.moment_at) / WIRE_MS));
+    wire_slot hold = self->followed[0].hold;
+    uint64_t most_lag_ms = 0;
+    for (size_t i = 0; i < count_followers(self); i++) {
+        const struct followed *entry = &self->followed[i];
+        const uint64_t lag_ms = (uint64_t)((now - entry->moment_at) / WIRE_MS);
+        hold = entry->hold < hold ? entry->hold : hold;
+        most_lag_ms = lag_ms > most_lag_ms ? lag_ms : most_lag_ms;
+        add_figure(out, i, "began_ms", entry->backup);
+        add_figure(out, i, "lag_ms", lag_ms);
+        add_figure(out, i, "silence_ms", (uint64_t)((now - entry->asked_at) / WIRE_MS));
+        add_figure(out, i, "problems", entry->problems);
+    }
+    wire_figure_number(out, "acceptor.followed_slot", hold);
+    if (hold != 0)
+        wire_figure_number(out, "acceptor.followed_lag_ms", most_lag_ms);
 }

@@ -117,11 +117,11 @@ struct readiness {
 
 /* A backup that follows the log (follow.c). */
 struct followed {
-    wire_slot hold;      /* it needs the log from this slot on; 0: no backup follows */
-    uint64_t backup;     /* which one has said so ... */
-    wire_time asked_at;  /* ... and when */
-    wire_time moment_at; /* the newest moment that a backup can restore ... */
-    uint64_t moment_of;  /* ... and which one can */
+    wire_slot hold;      /* it needs the log from this slot on; 0: this entry is free, and so are the later ones */
+    uint64_t backup;     /* names it */
+    wire_time asked_at;  /* its last question came then */
+    wire_time moment_at; /* the newest moment that it can restore */
+    uint8_t problems;    /* bits of enum wire_follower_problem */
 };
 
 struct keeper {
@@ -205,7 +205,7 @@ struct keeper {
     wire_time held_until;         /* ... until then, ... */
     uint64_t held_bytes;          /* ... as long as that takes no more than this beyond the tail ... */
     wire_replica held_for;        /* ... namely this one */
-    struct followed followed;     /* see there */
+    struct followed followed[WIRE_FOLLOWERS_MAX]; /* see there */
     unsigned asked_in_vain;       /* questions for slots since one helped */
     unsigned cut_at;              /* bit per peer that has cut the slot asked for ... */
     wire_slot cut_least;          /* ... and how far the one that cut least */

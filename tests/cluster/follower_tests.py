@@ -1,28 +1,59 @@
 """A backup that follows the cluster restores when it is needed: after a resize, from a copy, and on a full disk."""
 
+import contextlib
+import fcntl
 import glob
+import json
 import os
+import re
+import shutil
+import signal
 
-from harness import run
-from moment_tests import Follower, state_at
+import pytest
+
+import releases
+from access_tests import cluster_with_copy, order
+from backup_tests import admin
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_STORAGE, run
+from keys_tests import make_keys
+from moment_tests import Follower, flip, now_ms, stamp, state_at
+from refusal_tests import mounted
 from lab import cluster as local, partitioning
-from lab.checks import require
+from lab.checks import at_work, kill, require, wait_until
 from lab.guests import python_module
-from lab.processes import read
+from lab.processes import execute, read, running, write
+
+PROBLEMS = ("full_backup_fails", "lacks_files", "pruning_fails")
 
 
-def newest_pairs(follower):
-    return {key: pair[0] for key, pair in state_at(follower.path, follower.times()[-1][1])[1].items()}
+def times_in(path):
+    """Those that `check` lists. It must find no damage."""
+    listed = json.loads(run("madkv-admin", ["--json", "check", path]).succeeded())["times"]
+    return [(span["from_ms"], span["to_ms"]) for span in listed]
+
+
+def newest_pairs(path):
+    return dict(re.findall(r"^PUT (\S+) (\S+)$", run("madkv-admin", ["dump", "--backup", path]).succeeded(), re.M))
+
+
+def wait_for_problems(cluster, *wanted):
+    def has_them(status):
+        return [{name for name in PROBLEMS if one[name]} for one in status.get("followers", ())] == [set(wanted)]
+    cluster.wait_for(f"showing the problems {wanted}", has_them)
+
+
+def team_of(cluster):
+    return python_module().Client(cluster.manager_addrs, notice=None)
 
 
 def test_cluster_that_has_grown_gets_a_full_backup(place):
     pairs = {f"key/{number}": "x" for number in range(50)}
-    with place.cluster(1, 1, 1) as cluster, python_module().Client(cluster.manager_addrs) as team:
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team:
         team.put_many(pairs)
         partitioning.change(cluster, 2, "--without_tags")
         with Follower(place, cluster) as follower:
             follower.stop()
-    require(newest_pairs(follower) == pairs, "other pairs")
+    require(newest_pairs(follower.path) == pairs, "other pairs")
 
 
 def test_month_is_kept_and_until_says_how_it_reads_one(place):
@@ -38,3 +69,243 @@ def test_package_names_each_unit_that_an_upgrade_leaves_running():
     for name in glob.glob("*.service.in", root_dir=os.path.join(local.ROOT, "tools/systemd")):
         unit = name.removesuffix(".in").replace("@.service", "@*")
         require(unit in script or unit == "madkv-backup.service", f"the notice omits {unit}")
+
+
+# -- the lag and the problems
+
+@pytest.mark.parametrize("lost", ["*-full", "*-full/partition-0000", "*-log", "*-moments", "*"])
+def test_follower_reports_lost_files_and_becomes_restorable_again(place, lost):
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        team.put("a", "first")
+        follower.catch_up()
+        wait_for_problems(cluster)
+        execute(["sh", "-c", f'rm -r "$0"/{lost}', follower.path]).succeeded()
+        wait_for_problems(cluster, "lacks_files")
+        team.put("b", "second")
+        follower.catch_up().stop()
+    require("has gone" in follower.said(), follower.said())
+    require(newest_pairs(follower.path) == {"a": "first", "b": "second"}, "other pairs")
+
+
+def block_fulls(follower):
+    """Files take the names of the next full backups."""
+    newest = int(os.path.basename(follower.files("log")[-1])[:8])
+    return [write(f"{follower.path}/{number:08}-full", "") for number in range(newest + 1, newest + 400)]
+
+
+def test_failing_full_backups_are_reported_and_the_lag_tells_what_is_left(place):
+    with place.cluster(1, 1, 1) as cluster, Follower(place, cluster, "--keep_for", "2s") as follower:
+        follower.stop()
+        blocks = block_fulls(follower)
+        follower.start()
+        wait_for_problems(cluster, "full_backup_fails")
+        age_ms = now_ms() - follower.catch_up().times()[0][0]
+        for name in glob.glob(f"{follower.path}/*-full/"):
+            shutil.rmtree(name, ignore_errors=True)   # the follower may prune it, too
+        cluster.wait_for("showing the whole lag", lambda status: status.get("backup_lag_ms", 0) >= age_ms)
+        for name in blocks:
+            os.remove(name)
+        follower.catch_up()
+        wait_for_problems(cluster, "lacks_files")
+
+
+def test_pruning_reports_a_lock_passes_a_stray_file_and_logs_what_it_removes(place):
+    with place.cluster(1, 1, 1) as cluster, Follower(place, cluster) as follower:
+        follower.stop()
+        stray = write(follower.files("full")[0] + "/notes.txt", "mine")
+        lock = os.open(os.path.dirname(stray), os.O_RDONLY)
+        fcntl.flock(lock, fcntl.LOCK_SH)
+        follower.command += ["--keep_for", "1s"]
+        follower.start()
+        wait_for_problems(cluster, "pruning_fails")
+        os.close(lock)
+        wait_until("pruned", lambda: "removed the files with the numbers 1 to" in follower.said())
+        wait_for_problems(cluster)
+        follower.stop()
+    require(os.listdir(os.path.dirname(stray)) == ["notes.txt"] and times_in(follower.path), follower.said())
+
+
+def test_live_follower_hides_no_dead_one(place):
+    with place.cluster(1, 1, 1) as cluster, Follower(place, cluster) as follower:
+        with running(cluster.command("madkv-admin", "backup", "--follow", place.path("other"))):
+            cluster.wait_for("showing both", lambda status: len(status.get("followers", ())) == 2)
+        cluster.wait_for("showing the dead one", lambda status: status.get("backup_lag_ms", 0) > 2000 and
+                         status["backup_lag_ms"] > 2 * min(one["lag_ms"] for one in status["followers"]))
+        command = cluster.command("madkv-admin", "status")
+        wait_until("told of both", lambda: execute(command).stdout.count("as follower") == 2)
+        wait_until("told of one", lambda: admin(cluster.manager_addrs, "unfollow") and follower.catch_up()
+                   and len(cluster.status().get("followers", ())) == 1)
+
+
+def test_cluster_amid_a_restore_gets_no_moment(place):
+    """The restore takes its lock, and then waits for a partition."""
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team:
+        team.put("a", "saved")
+        admin(cluster.manager_addrs, "backup", place.path("saved"))
+    with place.cluster(1, 2, 1) as cluster, Follower(place, cluster) as follower:
+        kill(cluster, "s1.0")
+        with running(cluster.command("madkv-admin", "restore", place.path("saved"))):
+            wait_until("locked", lambda: "orders a restore" in cluster.log("m.0"))
+            wait_until("said", lambda: "a restore has not ended" in follower.said())
+        locked_ms = now_ms()
+        cluster.restart("s1.0")
+        cluster.leader("s1")
+        lag_ms = cluster.wait_for("showing the lag", lambda status: status.get("backup_lag_ms"))
+        cluster.wait_for("lagging beyond another try", lambda status: status.get("backup_lag_ms", 0) > lag_ms + 2500)
+        require(times_in(follower.path)[-1][1] < locked_ms, "a moment amid the restore")
+        admin(cluster.manager_addrs, "restore", "--cancel")
+        follower.catch_up()
+
+
+# -- copies
+
+def command_in_manual(program):
+    return re.search(rf"^\| {program} \| `(.*?)` \|", read(os.path.join(local.ROOT, "tools/docs/moments.md")), re.M)[1]
+
+
+@pytest.mark.parametrize("program", ["rsync", "rclone", "tar"])
+def test_manuals_copies_of_a_running_follower_restore(place, program):
+    """Between them the follower removes all that the first copy has."""
+    offsite = place.path("offsite")
+    os.mkdir(offsite)
+
+    def copy():
+        count = team.incr("count")
+        files = follower.catch_up().files("log")
+        execute(["sh", "-c", command_in_manual(program)], env={"follows": follower.path, "offsite": offsite})
+        if program == "tar":
+            execute(["tar", "-C", offsite, "-xf", f"{offsite}/moments.tar"]).succeeded()
+        require(int(newest_pairs(offsite)["count"]) >= count, f"the copy lacks addition {count}")
+        return files[-1], times_in(offsite)[-1][1]
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, \
+            at_work(lambda: team.incr("count"), 0.02), Follower(place, cluster) as follower:
+        log, first_ms = copy()
+        follower.stop()
+        follower.command += ["--keep_for", "1s"]
+        follower.start()
+        wait_until("pruned", lambda: not os.path.exists(log))
+        follower.stop()
+        del follower.command[-2:]
+        follower.start()
+        copy()
+    state_at(offsite, first_ms)
+    run("madkv-admin", ["prune", offsite, "--keep", "1"]).succeeded()
+    require(times_in(offsite)[0][0] > first_ms and len(glob.glob(f"{offsite}/*-full")) <= 2, "the copy is not pruned")
+
+
+def test_copy_whose_list_is_ahead_of_its_log_restores_and_goes_on(place):
+    """It has also kept the mark of its full backup."""
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        team.put("a", "first")
+        size = os.path.getsize(follower.catch_up().files("log")[-1])
+        team.put("a", "second")
+        second_ms = follower.catch_up().times()[-1][1]
+        follower.stop()
+        os.truncate(follower.files("log")[-1], size)
+        write(follower.files("full")[0] + "/partition-unfinished", "-another host")
+        require(newest_pairs(follower.path) == {"a": "first"} and times_in(follower.path)[-1][1] < second_ms, "too new")
+        run("madkv-admin", ["check", follower.path, "--until", stamp(second_ms)]).refused(EXIT_FAILED, "newest moment")
+        follower.start().stop()
+    require(newest_pairs(follower.path) == {"a": "second"} and times_in(follower.path), follower.said())
+
+
+def test_check_lists_no_time_over_a_short_hole_and_lost_moments_are_refused(place):
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        team.put("a", "lost-value")
+        lost_ms = follower.catch_up().times()[-1][1]
+        follower.stop()
+        shutil.copytree(follower.path, place.path("cut"))
+        follower.start().stop()
+        for name in glob.glob(f"{follower.path}/00000002-*"):
+            shutil.copy(name, place.path("cut"))
+        with open(follower.files("log")[0], "rb") as log:
+            offset = log.read().index(b"lost-value")
+        os.truncate(place.path("cut/00000001-log"), offset)
+        done = run("madkv-admin", ["dump", "--backup", place.path("cut")])
+        require(done.status == EXIT_STORAGE and "newest moments are lost" in done.stderr, done.stderr)
+        flip(follower.files("log")[0], offset)
+        os.remove(f"{follower.path}/follow")   # so a new full backup begins
+        follower.start().stop()
+    times = follower.times()
+    require(len(times) == 2 and times[0][1] < lost_ms < times[1][0], f"check lists {times}, and {lost_ms} is lost")
+
+
+def test_lost_small_file_costs_only_what_it_holds(place):
+    keys = make_keys(place)
+    with cluster_with_copy(place, keys, partitions=1, rf=1) as cluster:
+        order(cluster, "add", keys, "shop", "write")
+        with Follower(place, cluster) as follower:
+            follower.stop()
+            execute(cluster.command("madkv-client", "put", "a", "kept")).succeeded()
+            follower.start().stop()
+        execute(cluster.command("madkv-client", "delete", "a")).succeeded()
+        flip(f"{follower.path}/partition-access", 20)
+        flip(follower.files("full")[0] + "/partition-access", 20)
+        os.remove(f"{follower.path}/follow")
+        os.remove(follower.files("moments")[0])
+        run("madkv-admin", ["check", follower.path]).ended_with(EXIT_STORAGE)
+        require(follower.times() and newest_pairs(follower.path) == {"a": "kept"}, "the moments are lost")
+        restore = cluster.command("madkv-admin", "restore", follower.path)
+        done = execute(restore)
+        require(done.status == EXIT_STORAGE and "--without_clients" in done.stderr, done.stderr)
+        execute([*restore, "--without_clients"]).succeeded()
+        execute([*restore, "--prefix", "a"]).succeeded()
+
+
+# -- a full disk
+
+def fill(disk):
+    with contextlib.suppress(OSError), open(f"{disk}/other", "ab", buffering=0) as file:
+        while file.write(bytes(4096)):
+            pass
+
+
+def test_follower_frees_its_full_disk_only_within_the_period_that_it_keeps(place):
+    with mounted(place.path("follows"), "size=4m"), place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, \
+            Follower(place, cluster) as follower:
+        for _ in range(10):
+            team.put("a", "x" * 100_000)
+        team.put("a", "small")
+        follower.catch_up().stop()
+        os.remove(f"{follower.path}/follow")   # so a new full backup begins
+        follower.start()
+        wait_until("two seconds later", lambda: (last := follower.times()[-1])[1] - last[0] > 2000)
+        run("madkv-admin", ["prune", follower.path, "--keep", "1"]).refused(EXIT_IDENTITY, "in use")
+        fill(follower.path)
+        team.put("a", "y" * 10_000)
+        require(follower.process.wait() == EXIT_STORAGE and len(follower.files("full")) == 2, follower.said())
+        fill(follower.path)
+        follower.command += ["--keep_for", "2s"]
+        follower.start().stop(signal.SIGKILL)
+        require(newest_pairs(follower.path) == {"a": "y" * 10_000} and times_in(follower.path), follower.said())
+
+
+def test_prune_works_on_a_full_disk(place):
+    disk = place.path("disk")
+    with mounted(disk, "size=1m"), place.cluster(1, 1, 1) as cluster:
+        for day in ("2027-01-01", "2027-01-02"):
+            admin(cluster.manager_addrs, "backup", f"{disk}/{day}")
+        fill(disk)
+        run("madkv-admin", ["prune", disk, "--keep", "1"]).succeeded()
+        require(sorted(os.listdir(disk)) == ["2027-01-02", "other"], f"it has left {os.listdir(disk)}")
+
+
+# -- the release before
+
+@pytest.mark.parametrize("old_servers", [True, False], ids=["old_servers", "new_servers"])
+def test_released_follower_and_this_one_go_on_in_each_others_directory(place, old_servers):
+    released = releases.programs(releases.NEWEST)
+    with place.cluster(1, 2, 1, build=released if old_servers else None) as cluster, team_of(cluster) as team:
+        follower, marks = Follower(place, cluster), []
+        arguments = follower.command[follower.command.index("--manager_addrs"):]
+        for turn, build in enumerate((released, os.environ["MADKV_BUILD"]) * 2):
+            follower.command = [local.program_path("madkv-admin", build), *arguments]
+            with follower:
+                team.put("a", str(turn))
+                marks.append(follower.catch_up().times()[-1][1])
+                cluster.wait_for("showing the lag", lambda status: "backup_lag_ms" in status)
+                follower.stop(signal.SIGKILL if turn < 2 else signal.SIGTERM)
+    execute([local.program_path("madkv-admin", released), "check", follower.path]).succeeded()
+    require(times_in(follower.path) and len(follower.files("full")) == 1, follower.said())
+    for turn, mark in enumerate(marks):
+        require(state_at(follower.path, mark)[1] == {"a": (str(turn),)}, f"turn {turn} is lost")

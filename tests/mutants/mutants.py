@@ -591,6 +591,8 @@ MUTANTS = [
      "    if (self->put_this_round || room_is_short(self) ||", "    if (self->put_this_round ||", "unit-smr"),
     ("newest slots go with the tail", "smr/keeper/slots.c", "entry->batch->size > left)", "left > 0)", "unit-smr"),
     ("log that can store nothing keeps its tail", "smr/keeper/slots.c", "bytes || must_give_up_tail(self, now))", "bytes)", "unit-smr"),
+    ("live backup hides a dead one", "smr/keeper/follow.c", "entry->hold == 0 || entry->backup == backup", "entry->hold == 0 || backup != 0", "unit-smr"),
+    ("log waits for the faster backup", "smr/keeper/follow.c", "entry->hold - 1 < unneeded", "true", "unit-smr"),
     ("backup gets slots of another history", "smr/keeper/follow.c", " || differs(self, ask, out)", " || (false && differs(self, ask, out))", "unit-smr"),
     ("more changed than a checkpoint has room for", "smr/applier/applier_room.c",
      " &&\n           self->need > self->room - self->room / 4;", " && false;", "unit-smr"),

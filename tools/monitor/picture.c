@@ -8,6 +8,7 @@
 
 #include "tools/monitor/compare.h"
 #include "tools/monitor/evidence.h"
+#include "tools/monitor/followers.h"
 #include "tools/monitor/trouble.h"
 #include "wire/cluster/activity.h"
 
@@ -486,18 +487,6 @@ static void find_unseen(struct picture *self, const struct picture_plan *plan)
 
 /* --- lifetime ------------------------------------------------------------------------------ */
 
-/* Each server knows it as of the backup's last question. */
-static void find_backup_lag(struct picture *self)
-{
-    for (size_t g = 0; g < self->group_count; g++) {
-        for (size_t r = 0; r < self->groups[g].replica_count; r++) {
-            struct picture_number lag = picture_figure(&self->groups[g].replicas[r], "acceptor.followed_lag_ms");
-            if (lag.known && (!self->backup_lag_ms.known || lag.value < self->backup_lag_ms.value))
-                self->backup_lag_ms = lag;
-        }
-    }
-}
-
 /* The host that made the backup has another clock, which may be ahead. */
 static void find_backup(struct picture *self, uint64_t now_s)
 {
@@ -546,7 +535,7 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     }
     find_unseen(self, plan);
     find_backup(self, plan->time_s);
-    find_backup_lag(self);
+    followers_find(self);
     trouble_find(self);
     return self;
 }

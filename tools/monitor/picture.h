@@ -119,6 +119,14 @@ struct picture_engine {
     uint64_t stage;                    /* if is_unserved: its last enum engine_stage */
 };
 
+/* A backup that follows the cluster. */
+struct picture_follower {
+    uint64_t began_ms;   /* when its directory was made, which names it; 0: not known */
+    uint64_t lag_ms;     /* the age of its newest moment that can be restored */
+    uint64_t silence_ms; /* since a server heard it last */
+    uint64_t problems;   /* bits of enum wire_follower_problem */
+};
+
 struct picture {
     bool healthy;                      /* there is no trouble */
     char reason[PICTURE_REASON_BYTES]; /* text of the worst trouble; healthy: empty */
@@ -133,7 +141,10 @@ struct picture {
     bool has_activity;                 /* the nodes were asked what clients do */
     bool notes_backups;                /* the managers can tell when the last complete one was made */
     struct picture_number backup_age_s; /* how long ago that was; unknown: they know of none */
-    struct picture_number backup_lag_ms; /* the age of a following backup's newest moment; unknown: none follows */
+    struct picture_number backup_lag_ms; /* the highest lag of the followers; unknown: no backup follows */
+    uint64_t backup_problems;          /* those of all followers */
+    struct picture_follower followers[WIRE_FOLLOWERS_MAX]; /* the backups that follow the cluster */
+    size_t follower_count;             /* of those */
     size_t partition_count;            /* groups of servers */
     unsigned replica_count;            /* seats in use, of all groups */
     unsigned up_count;                 /* replicas that are UP, likewise */

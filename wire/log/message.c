@@ -237,7 +237,7 @@ void wire_message_encode(const struct wire_message *message, struct wire_writer 
 {
     assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
     if (message->type != WIRE_MESSAGE_SNAPSHOT_ASK) {
-        encode(message, 0, out);
+        encode(message, message->type == WIRE_MESSAGE_LOG_ASK ? message->log_ask.problems : 0, out);
         return;
     }
     struct wire_message sent = *message;
@@ -258,6 +258,8 @@ static void decode_added(struct wire_reader *in, uint32_t count, struct wire_mes
     message->sender.incarnation = (wire_incarnation)added[1];
     message->sender.founded = added[2];
     wire_read_skip(in, count);
+    if (message->type == WIRE_MESSAGE_LOG_ASK)
+        message->log_ask.problems = (uint8_t)added[3];
     if (message->type == WIRE_MESSAGE_SNAPSHOT_ASK) {
         struct wire_snapshot_ask_body *ask = &message->snapshot_ask;
         const bool asks_as_backup = message->sender.role == WIRE_ROLE_CLIENT && ask->from == ask->snapshot;

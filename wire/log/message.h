@@ -539,9 +539,11 @@ struct wire_client {
 /* --- backups: a tool -> API -> own acceptor, and back (smr/keeper/follow.c) ---------------------------- */
 /* Send the chosen slots from `from` on; 0: only say how far they go. checksum: of the batch before `from`, as the tool has
  * it; 0: it has none. hold: keep the log from this slot on; 0: the tool has stopped for good. backup: names the tool's
- * directory. lag_ms: the age of its newest moment. caller: set by the API. */
+ * directory. lag_ms: the age of its newest moment that can be restored. caller: set by the API. problems: see below. */
 #define WIRE_LOG_ASK_FIELDS(F)                                                                     \
-    F(slot, from) F(u64, checksum) F(slot, hold) F(u64, backup) F(u64, lag_ms) F(client, caller)
+    F(slot, from) F(u64, checksum) F(slot, hold) F(u64, backup) F(u64, lag_ms) F(client, caller) F(extra, problems)
+enum wire_follower_problem { WIRE_FOLLOWER_FULL_FAILS = 1, WIRE_FOLLOWER_LACKS_FILES = 2, WIRE_FOLLOWER_PRUNING_FAILS = 4 };
+enum { WIRE_FOLLOWERS_MAX = 8 }; /* a server knows so many backups at once */
 /* Payload: entries from `from` on. lacks: this log will never have that slot, or has another batch before it. */
 #define WIRE_LOG_FIELDS(F) F(slot, from) F(slot, chosen) F(flag, lacks) F(client, caller)
 /* The sender is about to write keys of that cluster's backup, which the API logs. It answers with ADMIN_DONE. time_s: of

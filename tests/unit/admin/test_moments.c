@@ -182,3 +182,25 @@ TEST(test_neither_an_outage_nor_a_leap_of_the_clock_ages_moments)
     ck_assert_uint_eq(moments_oldest_needed(&moments, 10000), 4);
     ck_assert_uint_eq(moments_oldest_needed(&moments, 1000000), 0);
 }
+
+TEST(test_broken_log_costs_the_moments_up_to_the_next_full_backup_and_leaves_a_hole)
+{
+    struct moments moments = moments_at((const uint64_t[]){100, 101, 102, 103, 104}, 5);
+    list[1].log_bytes = 50;
+    moments_break_log(&moments, 2, 49);
+    moments_keep_restorable(&moments);
+    ck_assert(moments.count == 3 && list[1].time_ms == 103000);
+    ck_assert_ptr_eq(moments_choose(&moments, 100999).found, &list[0]);
+    ck_assert_ptr_null(moments_choose(&moments, 101000).found);
+    ck_assert_ptr_null(moments_full_for(&moments, &list[1], 4));
+    ck_assert_uint_eq(moments_oldest_needed(&moments, 3000), 1);
+}
+
+TEST(test_prune_counts_only_full_backups_that_lead_to_a_moment)
+{
+    struct moments moments = moments_at((const uint64_t[]){100, 105, 110, 115}, 4);
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 1), 4);
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 2), 1);
+    moments.count = 3;
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 1), 1);
+}

@@ -109,7 +109,7 @@ static void remove_files(const struct archive_place *place)
     if (unlinkat(place->directory, MANIFEST, 0) == 0)
         (void)fsync(place->directory);
     while (directory != NULL && (entry = readdir(directory)) != NULL)
-        if (entry->d_name[0] != '.' && strcmp(entry->d_name, MARK) != 0)
+        if (entry->d_name[0] != '.' && is_ours(entry->d_name) && strcmp(entry->d_name, MARK) != 0)
             unlinkat(place->directory, entry->d_name, 0);
     if (directory != NULL)
         closedir(directory);
@@ -137,7 +137,8 @@ static bool has_mark(const struct archive_place *place, bool is_made)
     return size > 0 && strcmp(found, expected) == 0;
 }
 
-static int put_mark(const struct archive_place *place)
+/* Sets errno if it returns false. */
+static bool put_mark(const struct archive_place *place)
 {
     char text[MARK_BYTES];
     mark_text(place->is_made, text);
@@ -148,7 +149,7 @@ static int put_mark(const struct archive_place *place)
         written = close(file) == 0 && written;
     if (written)
         (void)fsync(place->directory); /* some network file systems refuse that */
-    return written ? WIRE_EXIT_OK : fail(place->path, "cannot be written");
+    return written;
 }
 
 /* Removes the files of an interrupted backup. Fails if the directory holds anything else. */
@@ -182,8 +183,8 @@ int archive_create(const char *path, struct archive_place *place)
     place->is_made = is_made || has_mark(place, true);
     status = empty(place);
     place->is_written = status == WIRE_EXIT_OK;
-    if (status == WIRE_EXIT_OK)
-        status = put_mark(place);
+    if (status == WIRE_EXIT_OK && !put_mark(place))
+        status = fail(path, "cannot be written");
     if (status == WIRE_EXIT_OK && (errno = wire_flush_path(path)) != 0)
         status = fail(path, "cannot be flushed");
     if (status != WIRE_EXIT_OK)
@@ -223,23 +224,45 @@ bool archive_is_leftover(const char *path)
     return found;
 }
 
-int archive_remove(const char *path)
+/* On a full disk the manifest makes room for the mark. If that is not enough, the files go without one. */
+static int mark_for_removal(const struct archive_place *place)
+{
+    if (put_mark(place))
+        return WIRE_EXIT_OK;
+    if ((errno != ENOSPC && errno != EDQUOT) ||
+        (unlinkat(place->directory, MANIFEST, 0) != 0 && errno != ENOENT))
+        return fail(place->path, "cannot be written");
+    put_mark(place);
+    return WIRE_EXIT_OK;
+}
+
+static int remove_backup(const char *path, bool minds_others)
 {
     struct archive_place place;
     char other[NAME_MAX + 1];
     int status = lock(path, LOCK_EX, &place);
     if (status != WIRE_EXIT_OK)
         return status;
-    if (find_other(&place, MANIFEST, other)) {
+    if (minds_others && find_other(&place, MANIFEST, other)) {
         wire_say("'%s' holds other files, such as '%s', and stays", path, other);
         status = WIRE_EXIT_IDENTITY;
     } else {
         place.is_made = !has_mark(&place, false);
-        status = put_mark(&place);
+        status = mark_for_removal(&place);
     }
     place.is_written = status == WIRE_EXIT_OK;
     archive_close(&place);
     return status;
+}
+
+int archive_remove(const char *path)
+{
+    return remove_backup(path, true);
+}
+
+int archive_remove_own_files(const char *path)
+{
+    return remove_backup(path, false);
 }
 
 static int read_manifest(const struct archive_place *place, struct archive *archive)
@@ -492,7 +515,7 @@ int archive_read_access(const struct archive_place *place, const struct archive 
     return WIRE_EXIT_STORAGE;
 }
 
-static int check_access(const struct archive_place *place, const struct archive *archive)
+int archive_check_access(const struct archive_place *place, const struct archive *archive)
 {
     struct wire_access access = {0};
     const int status = archive_read_access(place, archive, &access);
@@ -530,15 +553,22 @@ bool archive_has_files(const struct archive_place *place, const struct archive *
         wire_say("'%s/%s' is missing or cut short", place->path, name);
         return false;
     }
-    return check_access(place, archive) == WIRE_EXIT_OK;
+    return true;
 }
 
-int archive_check(const struct archive_place *place, const struct archive *archive)
+int archive_check_pairs(const struct archive_place *place, const struct archive *archive)
 {
-    int status = check_access(place, archive);
+    int status = WIRE_EXIT_OK;
     for (uint32_t i = 0; i < archive->partition_count; i++) {
         int found = check_part(place, archive, i);
         status = found == WIRE_EXIT_OK ? status : found;
     }
     return status;
+}
+
+int archive_check(const struct archive_place *place, const struct archive *archive)
+{
+    const int of_access = archive_check_access(place, archive);
+    const int of_pairs = archive_check_pairs(place, archive);
+    return of_pairs == WIRE_EXIT_OK ? of_access : of_pairs;
 }

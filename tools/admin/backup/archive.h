@@ -98,13 +98,18 @@ int archive_open(const char *path, struct archive_place *place, struct archive *
 void archive_close(struct archive_place *place);
 /* Reads all files and compares every checksum. Names each bad file. */
 int archive_check(const struct archive_place *place, const struct archive *archive);
-/* Returns true if all files have the sizes that the manifest gives. Otherwise says what is
- * wrong. */
+/* The two halves of that. */
+int archive_check_pairs(const struct archive_place *place, const struct archive *archive);
+int archive_check_access(const struct archive_place *place, const struct archive *archive);
+/* Returns true if the partitions' files have the sizes that the manifest gives. Otherwise says what
+ * is wrong. */
 bool archive_has_files(const struct archive_place *place, const struct archive *archive);
 
 /* Removes a complete or incomplete backup, unless it is in use. After a failure a complete backup
- * is either intact or has the mark. */
+ * is either intact or has the mark. It needs no room on the disk. */
 int archive_remove(const char *path);
+/* Likewise, but other files in the directory are no obstacle. They stay. */
+int archive_remove_own_files(const char *path);
 /* Returns true if a killed madkv-admin of this host left the directory: it has the mark, no
  * manifest and no lock. Prints nothing. */
 bool archive_is_leftover(const char *path);

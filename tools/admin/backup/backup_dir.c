@@ -62,7 +62,8 @@ static enum backup_dir_fate look_at(const char *path, uint64_t *cluster)
     struct archive_place place;
     enum backup_dir_fate fate = BACKUP_DIR_BROKEN;
     if (archive_open(path, &place, archive) == WIRE_EXIT_OK) {
-        if (archive_has_files(&place, archive))
+        if (archive_has_files(&place, archive) &&
+            archive_check_access(&place, archive) == WIRE_EXIT_OK)
             fate = archive_is_partial(archive) ? BACKUP_DIR_PARTIAL : BACKUP_DIR_KEPT;
         *cluster = archive->cluster;
         archive_close(&place);

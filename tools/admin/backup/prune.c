@@ -3,6 +3,7 @@
 
 #include "tools/admin/admin.h"
 #include "tools/admin/backup/backup_dir.h"
+#include "tools/admin/follow/tape.h"
 #include "wire/base/error.h"
 #include "wire/cli/json.h"
 
@@ -24,6 +25,30 @@ static void tell(const char *path, enum backup_dir_fate fate)
         printf("removed %s\n", path);
 }
 
+/* Each full backup stays or goes with its logs and moments. */
+static int prune_moments(const char *path)
+{
+    struct tape tape;
+    struct moments moments = {0};
+    int status = tape_lock(&tape, path);
+    if (status == WIRE_EXIT_OK)
+        status = moments_read(&moments, path);
+    if (status == WIRE_EXIT_OK) {
+        moments_keep_restorable(&moments);
+        const uint64_t needed = moments_oldest_of_fulls(&moments, kept);
+        status =
+            tape_remove_before(&tape, &moments, needed).has_failed ? WIRE_EXIT_STORAGE : status;
+        for (size_t i = 0; i < moments.full_count && status == WIRE_EXIT_OK; i++) {
+            char full[PATH_MAX];
+            tell(moments_full_path(path, moments.fulls[i].number, full),
+                 moments.fulls[i].number < needed ? BACKUP_DIR_REMOVED : BACKUP_DIR_KEPT);
+        }
+    }
+    moments_free(&moments);
+    tape_close(&tape);
+    return status;
+}
+
 static int run(const struct admin *admin, int count, char **arguments)
 {
     struct wire_writer out = {0};
@@ -33,7 +58,8 @@ static int run(const struct admin *admin, int count, char **arguments)
     json.out = &out;
     is_json = admin->json;
     json_open(&json, '[');
-    int status = backup_dir_prune(arguments[0], kept, tell);
+    int status = moments_are_in(arguments[0]) ? prune_moments(arguments[0])
+                                              : backup_dir_prune(arguments[0], kept, tell);
     json_close(&json, ']');
     if (status == WIRE_EXIT_OK && admin->json)
         admin_print_line(&out);
@@ -61,7 +87,10 @@ const struct admin_command admin_prune = {
         "that holds\n"
         "no whole backup, or a partial one, does not count, and stays. The backups of each "
         "cluster\n"
-        "count apart, so those of a new cluster never displace those of the one before.",
+        "count apart, so those of a new cluster never displace those of the one before.\n"
+        "\n"
+        "If DIR is that of a stopped `backup --follow`, or a copy of one, the newest full backups\n"
+        "stay, with all moments from them on.",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .offline = true,

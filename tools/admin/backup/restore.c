@@ -328,7 +328,12 @@ static void tell_origin(const struct restore *self)
 static void restore_into(struct restore *self, const struct archive_place *place, bool *is_over)
 {
     struct wire_restore_lock lock = {0};
-    self->status = archive_check(place, self->archive); /* before anything is written */
+    self->status = archive_check_pairs(place, self->archive); /* before anything is written */
+    if (self->status == WIRE_EXIT_OK && !without_clients &&
+        archive_check_access(place, self->archive) != WIRE_EXIT_OK) {
+        wire_say("--without_clients restores only the pairs");
+        self->status = WIRE_EXIT_STORAGE;
+    }
     if (self->status != WIRE_EXIT_OK)
         return;
     bool is_read = read_lock(self->admin, &lock);

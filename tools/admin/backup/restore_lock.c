@@ -26,21 +26,27 @@ static bool call_managers(const struct admin *admin, const struct wire_restore_c
     return problem == NULL;
 }
 
-bool restore_lock_stays_free(const struct admin *admin, uint64_t *turn)
+const char *restore_lock_find_obstacle(const struct admin *admin, uint64_t *turn)
 {
     struct wire_restore_answer answer = {0};
     const char *problem =
         ask(admin, &(struct wire_restore_call){.op = WIRE_RESTORE_ASK}, 0, &answer);
     if (problem == admin_unknown_call) /* managers of an older version have no such lock */
-        return true;
+        return NULL;
     if (problem == NULL && answer.lock.backup != 0)
         problem = "a restore has not ended, so keys may be missing: let it end, repeat it, or give "
                   "it up with restore --cancel";
     else if (problem == NULL && *turn != RESTORE_ANY_TURN && *turn != answer.lock.turn)
         problem = "a restore ran meanwhile: repeat the command";
+    *turn = answer.lock.turn;
+    return problem;
+}
+
+bool restore_lock_stays_free(const struct admin *admin, uint64_t *turn)
+{
+    const char *problem = restore_lock_find_obstacle(admin, turn);
     if (problem != NULL)
         wire_say("%s", problem);
-    *turn = answer.lock.turn;
     return problem == NULL;
 }
 

@@ -11,6 +11,8 @@ bool restore_lock_read(const struct admin *admin, struct wire_restore_lock *lock
 /* Returns true if the lock is free, and no restore has taken it since the call that set *turn. The
  * first call passes RESTORE_ANY_TURN there. */
 bool restore_lock_stays_free(const struct admin *admin, uint64_t *turn);
+/* Likewise, but returns NULL or the reason, and says nothing. */
+const char *restore_lock_find_obstacle(const struct admin *admin, uint64_t *turn);
 #define RESTORE_ANY_TURN UINT64_MAX
 /* Takes the lock for that backup. *lock comes from restore_lock_read, and is updated. */
 bool restore_lock_take(const struct admin *admin, uint64_t backup, struct wire_restore_lock *lock);

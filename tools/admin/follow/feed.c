@@ -155,7 +155,8 @@ bool feed_has_gap(const struct feed *self)
 
 /* --- questions -------------------------------------------------------------------------------- */
 
-static void ask(struct feed *self, const struct tape *tape, wire_replica to, uint64_t lag_ms)
+static void ask(struct feed *self, const struct tape *tape, wire_replica to,
+                struct feed_health health)
 {
     const struct tape_position *position = &tape->positions[self->partition];
     struct feed_replica *replica = &self->replicas[to];
@@ -170,7 +171,8 @@ static void ask(struct feed *self, const struct tape *tape, wire_replica to, uin
                                                       .checksum = position->checksum,
                                                       .hold = self->hold,
                                                       .backup = tape->head.began_ms,
-                                                      .lag_ms = lag_ms}};
+                                                      .lag_ms = health.lag_ms,
+                                                      .problems = health.problems}};
     if ((!wants_slots && now - replica->told_at < TELL_EVERY) ||
         !client_link_send(replica->link, &question))
         return;
@@ -179,7 +181,7 @@ static void ask(struct feed *self, const struct tape *tape, wire_replica to, uin
         self->asked_at = now;
 }
 
-int feed_work(struct feed *self, struct tape *tape, uint64_t lag_ms)
+int feed_work(struct feed *self, struct tape *tape, struct feed_health health)
 {
     struct wire_message m;
     int status = WIRE_EXIT_OK;
@@ -193,7 +195,7 @@ int feed_work(struct feed *self, struct tape *tape, uint64_t lag_ms)
     watch_source(self, client_clock(), tape->positions[self->partition].next);
     for (wire_replica i = 0; i < self->count; i++) {
         if (self->replicas[i].link != NULL)
-            ask(self, tape, i, lag_ms);
+            ask(self, tape, i, health);
     }
     return status;
 }

@@ -30,11 +30,17 @@ struct feed {
     wire_slot changed_slot; /* the last one with a command that may change a key */
 };
 
+/* What the replicas show of this backup in STATUS. */
+struct feed_health {
+    uint64_t lag_ms;  /* the age of its newest moment that can be restored */
+    uint8_t problems; /* bits of enum wire_follower_problem */
+};
+
 /* Opens the feed, or connects it to the replicas that the shape now has. */
 void feed_connect(struct feed *self, const struct wire_shape *shape, uint32_t partition);
 void feed_close(struct feed *self);
 /* Adds the slots that have come to the tape, and asks for more. Returns an exit status. */
-int feed_work(struct feed *self, struct tape *tape, uint64_t lag_ms);
+int feed_work(struct feed *self, struct tape *tape, struct feed_health health);
 /* Takes another source if that replica is the present one, since a leader has other work. */
 void feed_spare(struct feed *self, wire_replica leader);
 /* Returns true if no replica will send the next slot. */

@@ -6,6 +6,7 @@
 
 #include "tools/admin/backup/backup_dir.h"
 #include "tools/admin/backup/consistent_cut.h"
+#include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/follow/feed.h"
 #include "tools/admin/follow/full.h"
 #include "tools/admin/follow/mark.h"
@@ -20,6 +21,9 @@
 #define FULL_EVERY (WIRE_SECOND * 24 * 3600)
 #define FULL_AGAIN_MAX (600 * WIRE_SECOND) /* after one failure or gap after another */
 #define PRUNE_EVERY (WIRE_SECOND * 3600)
+#define PRUNE_AGAIN (60 * WIRE_SECOND)       /* after a failure */
+#define LIST_EVERY_MAX (10 * WIRE_SECOND)    /* to notice that files have gone */
+#define REPORT_LOSS_FOR (WIRE_SECOND * 3600) /* even if the other files show no gap */
 #define NO_FULL UINT64_MAX
 
 enum {
@@ -52,6 +56,12 @@ struct follower {
     wire_time full_at;    /* the next one is due */
     wire_time full_again; /* the wait after the next failure or gap */
     wire_time look_at, sync_at, prune_at;
+
+    struct listing files;   /* of the directory, at the last look */
+    uint64_t listed_number; /* the tape's number then */
+    wire_time list_at;      /* the next look is due */
+    wire_time loss_until;   /* it reports so long that files have gone */
+    bool has_damage, is_full_failing, is_pruning_failing; /* as of the last try */
 };
 
 static volatile sig_atomic_t is_stopped;
@@ -95,23 +105,34 @@ static void connect_feeds(struct follower *self)
     }
 }
 
+static wire_time full_every(const struct follower *self)
+{
+    return wire_time_min(FULL_EVERY, (wire_time)self->flags->keep_ms * WIRE_MS / 2);
+}
+
 static void delay_full(struct follower *self)
 {
     self->full_at = client_clock() + self->full_again;
-    self->full_again = wire_time_min(2 * self->full_again + WIRE_SECOND, FULL_AGAIN_MAX);
+    self->full_again = wire_time_min(2 * self->full_again + WIRE_SECOND,
+                                     wire_time_min(FULL_AGAIN_MAX, full_every(self)));
 }
 
-static void end_run(struct follower *self, uint32_t partition)
+static void end_run(struct follower *self)
 {
-    wire_warn("partition %" PRIu32 " no longer has the log from slot %" PRIu64
-              " on, so a new full backup begins",
-              partition, self->tape.positions[partition].next);
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
         feed_close(&self->feeds[i]);
     self->is_running = self->tape.goes_on = self->is_pending = self->may_extend = false;
     self->full_slot = NO_FULL;
     self->mark_at = 0;
     delay_full(self);
+}
+
+static void note_gap(struct follower *self, uint32_t partition)
+{
+    wire_warn("partition %" PRIu32 " no longer has the log from slot %" PRIu64
+              " on, so a new full backup begins",
+              partition, self->tape.positions[partition].next);
+    end_run(self);
 }
 
 static int begin_files(struct follower *self)
@@ -132,15 +153,24 @@ static int begin_run(struct follower *self)
     return begin_files(self);
 }
 
+static struct feed_health health_of(const struct follower *self)
+{
+    const bool lacks_files = self->has_damage || client_clock() < self->loss_until;
+    return (struct feed_health){(uint64_t)((client_clock() - self->newest_at) / WIRE_MS),
+                                (uint8_t)(self->is_full_failing * WIRE_FOLLOWER_FULL_FAILS |
+                                          lacks_files * WIRE_FOLLOWER_LACKS_FILES |
+                                          self->is_pruning_failing * WIRE_FOLLOWER_PRUNING_FAILS)};
+}
+
 static int receive(struct follower *self)
 {
-    const uint64_t lag_ms = (uint64_t)((client_clock() - self->newest_at) / WIRE_MS);
+    const struct feed_health health = health_of(self);
     int status = WIRE_EXIT_OK;
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX && status == WIRE_EXIT_OK; i++) {
         if (self->feeds[i].count > 0)
-            status = feed_work(&self->feeds[i], &self->tape, lag_ms);
+            status = feed_work(&self->feeds[i], &self->tape, health);
         if (feed_has_gap(&self->feeds[i]))
-            end_run(self, i);
+            note_gap(self, i);
     }
     if (status == WIRE_EXIT_OK && self->is_running && self->tape.log.size >= LOG_BYTES)
         status = tape_turn(&self->tape);
@@ -223,11 +253,17 @@ static void note_failure(struct follower *self, const char *problem)
         complain(self, problem);
 }
 
-/* A pause in a slot that the tape has already shows a partition whose log has gone back. */
+/* Asks about restores before and after the pause, so that none was under way at it. A pause in a
+ * slot that the tape has already shows a partition whose log has gone back. */
 static int take_moment(struct follower *self)
 {
     struct moment_record *record = &self->mark.record;
-    const char *problem = mark_take(&self->mark, self->admin, &self->shape);
+    uint64_t turn = RESTORE_ANY_TURN;
+    const char *problem = restore_lock_find_obstacle(self->admin, &turn);
+    if (problem == NULL)
+        problem = mark_take(&self->mark, self->admin, &self->shape);
+    if (problem == NULL)
+        problem = restore_lock_find_obstacle(self->admin, &turn);
     if (problem != NULL) {
         note_failure(self, problem);
         return WIRE_EXIT_OK;
@@ -244,7 +280,7 @@ static int take_moment(struct follower *self)
     self->is_pending = self->may_extend = true;
     for (uint32_t i = 0; i < record->partition_count && self->is_running; i++) {
         if (record->parts[i].slot != 0 && record->parts[i].slot < self->tape.positions[i].next)
-            end_run(self, i);
+            note_gap(self, i);
         else if (record->parts[i].slot != 0)
             feed_spare(&self->feeds[i], self->mark.leaders[i]);
     }
@@ -291,36 +327,38 @@ static int look(struct follower *self)
 
 /* --- full backups ----------------------------------------------------------------------------- */
 
-static wire_time full_every(const struct follower *self)
+/* Notes the full backups that lead to the next moments. Returns when the next one is due by their
+ * age, or 0 if there is none. */
+static wire_time note_fulls(struct follower *self, const struct moments *moments)
 {
-    return wire_time_min(FULL_EVERY, (wire_time)self->flags->keep_ms * WIRE_MS / 2);
-}
-
-/* Notes the full backups of the present run. */
-static void note_fulls(struct follower *self, const struct moments *moments)
-{
+    wire_time due_at = 0;
+    self->full_slot = NO_FULL;
     for (size_t i = 0; i < moments->full_count; i++) {
         const struct moments_full *full = &moments->fulls[i];
-        if (!self->tape.goes_on || full->number < self->tape.head.run)
+        if (!self->tape.goes_on || full->number < self->tape.head.run ||
+            full->number < moments->whole_from)
             continue;
         const wire_time age = (wire_time)when_age_ms(full->time_s * 1000) * WIRE_MS;
         self->full_slot = full->first_slot < self->full_slot ? full->first_slot : self->full_slot;
-        self->full_at = client_clock() + full_every(self) - age;
+        due_at = client_clock() + full_every(self) - age;
     }
+    return due_at;
 }
 
 static void end_full(struct follower *self)
 {
     struct moments moments;
     moments_read(&moments, self->tape.path);
-    if (moments.full_count > 0 &&
-        moments.fulls[moments.full_count - 1].number == self->full_number) {
+    self->is_full_failing = moments.full_count == 0 ||
+                            moments.fulls[moments.full_count - 1].number != self->full_number;
+    self->prune_at = 0; /* a failed one may need the room */
+    if (!self->is_full_failing) {
         note_fulls(self, &moments);
         self->full_at =
             self->full_slot == NO_FULL ? self->full_at : client_clock() + full_every(self);
         self->full_again = self->full_slot == NO_FULL ? self->full_again : 0;
         self->may_extend = false;
-        self->mark_at = self->prune_at = 0;
+        self->mark_at = 0;
     } else {
         delay_full(self);
         wire_warn("the full backup has failed, and is tried again");
@@ -346,23 +384,101 @@ static int start_full(struct follower *self)
     self->full =
         full_start(self->admin, moments_full_path(self->tape.path, self->full_number, path),
                    self->flags->rate_mb);
+    self->is_full_failing |= self->full == 0;
     if (self->full == 0)
         delay_full(self);
     return WIRE_EXIT_OK;
 }
 
-static int tend_fulls(struct follower *self)
+/* --- the directory ---------------------------------------------------------------------------- */
+
+/* The lag counts from the newest moment that the files have, whatever this process has written. */
+static void note_newest(struct follower *self, const struct moments *restorable)
+{
+    const struct moment newest =
+        restorable->count == 0 ? (struct moment){0} : restorable->list[restorable->count - 1];
+    const uint64_t since_ms = newest.id != 0 ? newest.until_ms : self->tape.head.began_ms;
+    if (newest.id == self->newest.id && self->newest_at != 0)
+        return;
+    self->newest = newest;
+    self->newest_at = client_clock() - (wire_time)when_age_ms(since_ms) * WIRE_MS;
+}
+
+/* Finds out what the directory can restore, and prunes it unless a full backup is under way. Returns
+ * true if that has removed something. */
+static bool read_directory(struct follower *self)
+{
+    struct moments moments;
+    const bool is_read = moments_read(&moments, self->tape.path) == WIRE_EXIT_OK;
+    const bool had_full = self->full_slot != NO_FULL;
+    struct tape_pruned pruned = {.has_failed = !is_read};
+    if (note_fulls(self, &moments) == 0 && had_full) {
+        wire_warn("no full backup leads to the next moments, so a new one begins");
+        self->full_at = 0;
+    }
+    moments_keep_restorable(&moments);
+    if (moments.has_damage || client_clock() < self->loss_until || self->full_slot == NO_FULL)
+        note_newest(self, &moments);
+    self->has_damage = moments.has_damage;
+    if (self->full == 0) {
+        if (is_read)
+            pruned = tape_prune(&self->tape, &moments, self->flags->keep_ms);
+        self->is_pruning_failing = pruned.has_failed;
+        self->prune_at =
+            client_clock() +
+            wire_time_min(pruned.has_failed ? PRUNE_AGAIN : PRUNE_EVERY, full_every(self) / 2);
+    }
+    if (pruned.has_removed || pruned.has_failed) {
+        listing_free(&self->files);
+        listing_read(&self->files, self->tape.path);
+        self->prune_at = pruned.has_removed && self->has_damage ? 0 : self->prune_at;
+    }
+    moments_free(&moments);
+    return pruned.has_removed;
+}
+
+/* Returns true if a file has gone or shrunk since the last look. The run cannot go on in such a
+ * file. */
+static bool find_loss(struct follower *self)
+{
+    struct listing files;
+    bool has_lost = false;
+    listing_read(&files, self->tape.path);
+    for (enum listing_kind kind = LISTING_FULL; kind < LISTING_KINDS; kind++) {
+        char name[MOMENTS_NAME_BYTES];
+        const uint64_t number = listing_find_loss(&self->files, &files, kind);
+        if (number == 0)
+            continue;
+        has_lost = true;
+        wire_warn("'%s/%s' has gone or shrunk; `madkv-admin check` lists the times that are left",
+                  self->tape.path, moments_name(number, listing_kinds[kind], name));
+        if (number == self->tape.number && kind != LISTING_FULL && self->is_running)
+            end_run(self);
+    }
+    listing_free(&self->files);
+    self->files = files;
+    self->listed_number = self->tape.number;
+    self->list_at = client_clock() +
+                    wire_time_min(LIST_EVERY_MAX, 2 * (wire_time)self->flags->every_ms * WIRE_MS);
+    self->loss_until = has_lost ? client_clock() + REPORT_LOSS_FOR : self->loss_until;
+    return has_lost;
+}
+
+/* It also writes a lost head anew. */
+static int tend_directory(struct follower *self)
 {
     if (full_has_ended(&self->full))
         end_full(self);
-    if (self->full != 0)
-        return WIRE_EXIT_OK;
-    if (client_clock() >= self->prune_at) {
-        tape_prune(&self->tape, self->flags->keep_ms);
-        self->prune_at = client_clock() + wire_time_min(PRUNE_EVERY, full_every(self) / 2);
+    const bool may_prune = self->full == 0 && client_clock() >= self->prune_at;
+    if (may_prune || client_clock() >= self->list_at || self->listed_number != self->tape.number) {
+        const int status = moments_write_head(self->tape.path, &self->tape.head);
+        if (status != WIRE_EXIT_OK)
+            return status;
+        if (find_loss(self) || may_prune)
+            read_directory(self);
     }
-    const bool is_due =
-        self->is_running && self->failing_at == 0 && client_clock() >= self->full_at;
+    const bool is_due = self->full == 0 && self->is_running && self->failing_at == 0 &&
+                        client_clock() >= self->full_at;
     return is_due ? start_full(self) : WIRE_EXIT_OK;
 }
 
@@ -386,7 +502,7 @@ static int run(struct follower *self)
     while (status == WIRE_EXIT_OK && !is_stopped) {
         status = look(self);
         if (status == WIRE_EXIT_OK)
-            status = tend_fulls(self);
+            status = tend_directory(self);
         if (status == WIRE_EXIT_OK)
             status = receive(self);
         if (status == WIRE_EXIT_OK && self->is_pending)
@@ -426,40 +542,53 @@ static int open_tape(struct follower *self, const char *path)
 {
     struct moments found;
     const int status = tape_open(&self->tape, path, self->shape.map.cluster, &found);
-    self->full_slot = NO_FULL;
-    note_fulls(self, &found);
+    self->full_at = note_fulls(self, &found);
     moments_keep_restorable(&found);
-    if (found.count > 0)
-        self->newest = found.list[found.count - 1];
-    const uint64_t since_ms = found.count > 0 ? self->newest.until_ms : found.head.began_ms;
-    self->newest_at = client_clock() - (wire_time)when_age_ms(since_ms) * WIRE_MS;
+    note_newest(self, &found);
     moments_free(&found);
+    return status;
+}
+
+/* If its disk fails, it prunes. *has_freed says whether that has removed something. */
+static int follow_into(struct follower *self, const char *path, bool *has_freed)
+{
+    char kept[WHEN_SPAN_BYTES];
+    int status = open_tape(self, path);
+    if (status == WIRE_EXIT_OK) {
+        wire_say("following cluster %016" PRIx64 " into '%s' as follower %" PRIu64
+                 ", which keeps the last %s",
+                 self->shape.map.cluster, path, self->tape.head.began_ms,
+                 when_span_text(self->flags->keep_ms, kept));
+        status = run(self);
+    }
+    const int of_sealing = tape_seal(&self->tape);
+    status = status == WIRE_EXIT_OK ? of_sealing : status;
+    *has_freed =
+        status == WIRE_EXIT_STORAGE && self->tape.head.cluster != 0 && read_directory(self);
+    tape_close(&self->tape);
     return status;
 }
 
 int follow(const struct admin *admin, const char *path, const struct follow_flags *flags)
 {
     const struct sigaction action = {.sa_handler = stop, .sa_flags = (int)SA_RESETHAND};
-    struct follower *self = wire_calloc(1, sizeof *self);
+    struct follower *self = wire_alloc(sizeof *self);
     int status = WIRE_EXIT_FAILED;
-    self->admin = admin;
-    self->flags = flags;
-    if (admin_learn_shape(admin, &self->shape) && may_follow(admin, &self->shape)) {
-        sigaction(SIGINT, &action, NULL);
-        sigaction(SIGTERM, &action, NULL);
-        status = open_tape(self, path);
-        if (status == WIRE_EXIT_OK) {
-            char kept[WHEN_SPAN_BYTES];
-            wire_say("following cluster %016" PRIx64 " into '%s', which keeps the last %s",
-                     self->shape.map.cluster, path, when_span_text(flags->keep_ms, kept));
-            status = run(self);
+    for (bool goes_on = true; goes_on && !is_stopped;) {
+        memset(self, 0, sizeof *self);
+        self->admin = admin;
+        self->flags = flags;
+        goes_on = admin_learn_shape(admin, &self->shape) && may_follow(admin, &self->shape);
+        if (goes_on) {
+            sigaction(SIGINT, &action, NULL);
+            sigaction(SIGTERM, &action, NULL);
+            status = follow_into(self, path, &goes_on);
         }
-        const int of_closing = tape_close(&self->tape);
-        status = status == WIRE_EXIT_OK ? of_closing : status;
+        for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
+            feed_close(&self->feeds[i]);
+        listing_free(&self->files);
+        wire_shape_free(&self->shape);
     }
-    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
-        feed_close(&self->feeds[i]);
-    wire_shape_free(&self->shape);
     free(self);
     return status;
 }

@@ -13,7 +13,8 @@ struct follow_flags {
     uint64_t rate_mb;  /* of a full backup */
 };
 
-/* Runs until SIGINT or SIGTERM, or until its disk fails. Returns an exit status. */
+/* Runs until SIGINT or SIGTERM, or until its disk fails and pruning frees nothing.
+ * Returns an exit status. */
 int follow(const struct admin *admin, const char *path, const struct follow_flags *flags);
 
 #endif

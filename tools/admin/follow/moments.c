@@ -1,13 +1,9 @@
 #include "tools/admin/follow/moments.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "actors/os/small_file.h"
-#include "tools/admin/backup/archive.h"
 #include "wire/cli/say.h"
 #include "wire/kv/lifecycle.h"
 
@@ -18,14 +14,13 @@ enum {
     HEAD_VALUES = 6,
     RECORD_VALUES = 10,
     COVER_MS = 10000, /* a moment stands for so long at least, which allows for an election */
-    NUMBER_DIGITS = 8,
 };
 
 #define TIME_MS_MAX (UINT64_C(1) << 48)
 
 char *moments_name(uint64_t number, const char *kind, char name[MOMENTS_NAME_BYTES])
 {
-    (void)snprintf(name, MOMENTS_NAME_BYTES, "%0*" PRIu64 "-%s", NUMBER_DIGITS, number, kind);
+    (void)snprintf(name, MOMENTS_NAME_BYTES, "%0*" PRIu64 "-%s", LISTING_DIGITS, number, kind);
     return name;
 }
 
@@ -48,15 +43,18 @@ void moments_open_piece(const struct moments *self, uint64_t number, const char 
         piece->record_bytes_max = LIST_RECORD_BYTES_MAX;
 }
 
-static bool has_file(const char *path, const char *name)
-{
-    char file[PATH_MAX];
-    return snprintf(file, sizeof file, "%s/%s", path, name) < PATH_MAX && access(file, F_OK) == 0;
-}
-
 bool moments_are_in(const char *path)
 {
-    return has_file(path, HEAD);
+    char head[PATH_MAX];
+    struct listing listing;
+    if (snprintf(head, sizeof head, "%s/%s", path, HEAD) < PATH_MAX && access(head, F_OK) == 0)
+        return true;
+    bool has_moments = false;
+    listing_read(&listing, path);
+    for (size_t i = 0; i < listing.count; i++)
+        has_moments |= listing.items[i].states[LISTING_MOMENTS] != LISTING_ABSENT;
+    listing_free(&listing);
+    return has_moments;
 }
 
 /* --- the head --------------------------------------------------------------------------------- */
@@ -87,7 +85,7 @@ int moments_write_head(const char *path, const struct moments_head *head)
     return error == 0 ? WIRE_EXIT_OK : WIRE_EXIT_STORAGE;
 }
 
-static enum wire_error read_head(const char *path, struct moments_head *head)
+enum wire_error moments_read_head(const char *path, struct moments_head *head)
 {
     struct wire_writer bytes = {0};
     enum wire_error error = small_file_read(path, HEAD, &bytes);
@@ -100,8 +98,11 @@ static enum wire_error read_head(const char *path, struct moments_head *head)
     head->quiet = read_quiet(&in);
     if (error == WIRE_OK && (!is_known || wire_read_end(&in) != WIRE_OK))
         error = WIRE_MALFORMED;
-    if (error != WIRE_OK)
-        wire_say("'%s/%s' cannot be read: %s", path, HEAD, small_file_problem(error));
+    if (error != WIRE_OK) {
+        wire_say("'%s/%s' cannot be read: %s", path, HEAD,
+                 error == WIRE_NOT_FOUND ? "it is missing" : small_file_problem(error));
+        *head = (struct moments_head){0};
+    }
     wire_writer_free(&bytes);
     return error;
 }
@@ -129,7 +130,7 @@ int moments_write_record(struct piece *piece, const struct moment_record *record
     return status;
 }
 
-static bool next_record(struct piece *piece, struct moment_record *record)
+bool moments_next_record(struct piece *piece, struct moment_record *record)
 {
     struct moment *moment = &record->moment;
     struct span bytes;
@@ -166,7 +167,7 @@ int moments_read_record(const struct moments *self, const struct moment *moment,
     *record = (struct moment_record){0};
     moments_open_piece(self, moment->number, "moments", &piece);
     piece_seek(&piece, moment->offset);
-    const bool is_read = next_record(&piece, record);
+    const bool is_read = moments_next_record(&piece, record);
     if (!is_read)
         piece_blame(&piece);
     piece_close(&piece);
@@ -198,112 +199,6 @@ bool moments_next_slots(struct piece *log, struct moments_slots *slots)
     return !in.bad;
 }
 
-/* --- the whole directory ---------------------------------------------------------------------- */
-
-/* Makes room for one more item in an array that grows by powers of two. */
-static void *grow(void *array, size_t count, size_t item_bytes)
-{
-    return (count & (count - 1)) == 0 ? wire_realloc(array, (2 * count + 1) * item_bytes) : array;
-}
-
-static void extend_last(struct moments *self, struct moment_quiet quiet)
-{
-    struct moment *last = self->count == 0 ? NULL : &self->list[self->count - 1];
-    if (last != NULL && last->id == quiet.id && last->until_ms < quiet.time_ms)
-        last->until_ms = quiet.time_ms;
-}
-
-static void read_list(struct moments *self, uint64_t number)
-{
-    struct moment_record record;
-    struct piece piece;
-    moments_open_piece(self, number, "moments", &piece);
-    while (next_record(&piece, &record)) {
-        extend_last(self, record.quiet);
-        record.moment.number = number;
-        record.moment.first_slot = record.parts[0].slot;
-        self->list = grow(self->list, self->count, sizeof *self->list);
-        self->list[self->count++] = record.moment;
-    }
-    piece_close(&piece);
-    self->is_open = number == self->newest && piece.state == PIECE_CUT;
-    if (piece.state == PIECE_SEALED || self->is_open)
-        return;
-    piece_blame(&piece);
-    self->has_damage = true;
-}
-
-/* One that is under way, interrupted or in use is no damage. */
-static void read_full(struct moments *self, uint64_t number)
-{
-    char path[PATH_MAX];
-    struct archive_place place;
-    if (!has_file(moments_full_path(self->path, number, path), "partition-0000") &&
-        !has_file(path, "manifest"))
-        return;
-    if (has_file(path, "partition-unfinished"))
-        return;
-    struct archive *archive = wire_calloc(1, sizeof *archive);
-    const int status = archive_open(path, &place, archive);
-    if (status == WIRE_EXIT_OK) {
-        archive_close(&place);
-        self->head.cluster = self->head.cluster == 0 ? archive->cluster : self->head.cluster;
-        self->fulls = grow(self->fulls, self->full_count, sizeof *self->fulls);
-        self->fulls[self->full_count++] =
-            (struct moments_full){number, archive->parts[0].slot, archive->time_s};
-    } else if (status == WIRE_EXIT_STORAGE || !has_file(path, "manifest")) {
-        self->has_damage = true;
-    }
-    free(archive);
-}
-
-/* The files of moments are made last and removed first, so they say which numbers count. */
-static int find_numbers(struct moments *self)
-{
-    DIR *directory = opendir(self->path);
-    if (directory == NULL) {
-        wire_say("'%s' cannot be read: %s", self->path, strerror(errno));
-        return WIRE_EXIT_STORAGE;
-    }
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-        const uint64_t number = strtoull(entry->d_name, NULL, 10);
-        if (number == 0 || strspn(entry->d_name, "0123456789") != NUMBER_DIGITS ||
-            strcmp(entry->d_name + NUMBER_DIGITS, "-moments") != 0)
-            continue;
-        self->oldest = self->oldest == 0 || number < self->oldest ? number : self->oldest;
-        self->newest = number > self->newest ? number : self->newest;
-    }
-    closedir(directory);
-    return WIRE_EXIT_OK;
-}
-
-/* The full backups also name the cluster, so a damaged head costs no moment. */
-int moments_read(struct moments *self, const char *path)
-{
-    *self = (struct moments){.path = path};
-    const enum wire_error error = read_head(path, &self->head);
-    if (error != WIRE_OK)
-        self->head = (struct moments_head){0};
-    self->has_damage = error != WIRE_OK;
-    if ((error != WIRE_OK && error != WIRE_DAMAGED) || find_numbers(self) != WIRE_EXIT_OK)
-        return WIRE_EXIT_STORAGE;
-    for (uint64_t number = self->oldest; number != 0 && number <= self->newest; number++)
-        read_full(self, number);
-    if (self->head.cluster == 0)
-        return WIRE_EXIT_STORAGE;
-    for (uint64_t number = self->oldest; number != 0 && number <= self->newest; number++)
-        read_list(self, number);
-    extend_last(self, self->head.quiet);
-    return WIRE_EXIT_OK;
-}
-
-void moments_free(struct moments *self)
-{
-    free(self->list);
-    free(self->fulls);
-    *self = (struct moments){0};
-}
-
 /* --- the list --------------------------------------------------------------------------------- */
 
 const struct moments_full *moments_full_for(const struct moments *self, const struct moment *moment,
@@ -312,18 +207,33 @@ const struct moments_full *moments_full_for(const struct moments *self, const st
     for (size_t i = self->full_count; i > 0 && self->fulls[i - 1].number >= moment->run; i--) {
         const struct moments_full *full = &self->fulls[i - 1];
         if (full->number < below && full->number <= moment->number &&
-            full->first_slot <= moment->first_slot)
+            full->number >= moment->whole_from && full->first_slot <= moment->first_slot)
             return full;
     }
     return NULL;
+}
+
+void moments_break_log(struct moments *self, uint64_t number, uint64_t sound_bytes)
+{
+    self->whole_from = self->whole_from > number ? self->whole_from : number + 1;
+    for (size_t i = self->count; i > 0 && self->list[i - 1].number >= number; i--) {
+        struct moment *moment = &self->list[i - 1];
+        if (moment->number == number && moment->log_bytes > sound_bytes)
+            moment->whole_from = UINT64_MAX;
+        else if (moment->number > number && moment->whole_from <= number)
+            moment->whole_from = number + 1;
+    }
 }
 
 void moments_keep_restorable(struct moments *self)
 {
     size_t kept = 0;
     for (size_t i = 0; i < self->count; i++) {
+        struct moment *last = kept == 0 ? NULL : &self->list[kept - 1];
         if (moments_full_for(self, &self->list[i], UINT64_MAX) != NULL)
             self->list[kept++] = self->list[i];
+        else if (last != NULL && last->run == self->list[i].run && last->hole_ms == 0)
+            last->hole_ms = self->list[i].time_ms;
     }
     self->count = kept;
 }
@@ -331,6 +241,8 @@ void moments_keep_restorable(struct moments *self)
 bool moment_covers(const struct moment *moment, uint64_t time_ms)
 {
     const uint64_t cover_ms = 2 * moment->every_ms > COVER_MS ? 2 * moment->every_ms : COVER_MS;
+    if (moment->hole_ms != 0 && time_ms >= moment->hole_ms && time_ms > moment->until_ms)
+        return false;
     return time_ms >= moment->time_ms && time_ms <= moment->until_ms + cover_ms;
 }
 
@@ -374,4 +286,15 @@ uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms)
     }
     /* Older moments may be sound, and only unreadable just now. */
     return covered_ms < keep_ms && self->has_damage ? self->oldest : needed;
+}
+
+uint64_t moments_oldest_of_fulls(const struct moments *self, uint64_t count)
+{
+    uint64_t needed = UINT64_MAX;
+    for (size_t i = self->count; i > 0 && count > 0; i--) {
+        const uint64_t number = moments_full_for(self, &self->list[i - 1], UINT64_MAX)->number;
+        count -= number != needed;
+        needed = number;
+    }
+    return count > 0 ? self->oldest : needed;
 }

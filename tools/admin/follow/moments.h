@@ -15,10 +15,13 @@
  * can be restored from each full backup of its run that was made before it.
  *
  * While nothing changes, the follower makes no new moment. It notes until when the last one holds:
- * in `follow` at first, and later in the next moment. */
+ * in `follow` at first, and later in the next moment.
+ *
+ * moments.c has the formats and the pure functions, and moments_read.c reads a whole directory. */
 #ifndef MADKV_TOOLS_ADMIN_MOMENTS_H
 #define MADKV_TOOLS_ADMIN_MOMENTS_H
 
+#include "tools/admin/follow/listing.h"
 #include "tools/admin/replay/piece.h"
 #include "wire/base/limits.h"
 
@@ -54,6 +57,9 @@ struct moment {
     uint64_t number;      /* of its files */
     uint64_t offset;      /* of its record */
     wire_slot first_slot; /* of partition 0, which takes part in each pause and so orders them */
+    uint64_t
+        whole_from;   /* the logs are whole from this number up to it; UINT64_MAX: its own is not */
+    uint64_t hole_ms; /* lost moments follow it from this time on; 0: none does */
 };
 
 struct moment_record {
@@ -80,7 +86,10 @@ struct moments {
     struct moments_full *fulls;
     size_t full_count;
     uint64_t oldest, newest; /* numbers of its files; 0: there is none */
-    bool is_open;            /* the newest file of moments has no seal */
+    uint64_t whole_from;     /* the logs are whole from this number on */
+    struct listing listing;  /* of all its files */
+    bool is_open;            /* the newest file of moments has no seal, or is ahead of its log */
+    uint64_t open_bytes;     /* then so many of its bytes hold moments that the log has */
     bool has_damage;         /* some file could not be read, and that was said */
 };
 
@@ -95,11 +104,16 @@ void moments_open_piece(const struct moments *self, uint64_t number, const char 
 
 bool moments_are_in(const char *path);
 int moments_write_head(const char *path, const struct moments_head *head);
-/* Reads all but the logs and the pairs. The caller always calls moments_free. */
+/* Leaves *head empty unless it returns WIRE_OK. */
+enum wire_error moments_read_head(const char *path, struct moments_head *head);
+/* Reads all but the logs and the pairs; of those it checks that none is missing or cut short. What
+ * an ordinary copy explains is no damage (listing.h). The caller always calls moments_free. */
 int moments_read(struct moments *self, const char *path);
 void moments_free(struct moments *self);
 
 int moments_write_record(struct piece *piece, const struct moment_record *record);
+/* As piece_next. */
+bool moments_next_record(struct piece *piece, struct moment_record *record);
 int moments_read_record(const struct moments *self, const struct moment *moment,
                         struct moment_record *record);
 
@@ -118,6 +132,8 @@ bool moments_next_slots(struct piece *log, struct moments_slots *slots);
 /* Returns the newest full backup with a number below `below` that leads to the moment, or NULL. */
 const struct moments_full *moments_full_for(const struct moments *self, const struct moment *moment,
                                             uint64_t below);
+/* Notes that only so many bytes of that log can be read. */
+void moments_break_log(struct moments *self, uint64_t number, uint64_t sound_bytes);
 /* Drops the moments to which no full backup leads. */
 void moments_keep_restorable(struct moments *self);
 /* Returns true if the time is so near behind the moment that no other moment was due. */
@@ -135,5 +151,7 @@ struct moments_choice moments_choose(const struct moments *self, uint64_t time_m
  * Only time with moments counts, so neither an outage nor a clock that jumps ages them. Call
  * moments_keep_restorable first. */
 uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms);
+/* Likewise for the moments of so many full backups. */
+uint64_t moments_oldest_of_fulls(const struct moments *self, uint64_t count);
 
 #endif

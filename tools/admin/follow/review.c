@@ -9,7 +9,10 @@
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
 
-static bool is_sound_full(const struct moments *moments, uint64_t number)
+enum { TRIES = 5 }; /* to read the directory between two removals */
+
+/* No moment needs its list of clients. */
+static bool is_sound_full(struct moments *moments, uint64_t number)
 {
     char path[PATH_MAX];
     struct archive *archive = wire_calloc(1, sizeof *archive);
@@ -17,7 +20,8 @@ static bool is_sound_full(const struct moments *moments, uint64_t number)
     bool is_sound = archive_open(moments_full_path(moments->path, number, path), &place, archive) ==
                     WIRE_EXIT_OK;
     if (is_sound) {
-        is_sound = archive_check(&place, archive) == WIRE_EXIT_OK &&
+        moments->has_damage |= archive_check_access(&place, archive) != WIRE_EXIT_OK;
+        is_sound = archive_check_pairs(&place, archive) == WIRE_EXIT_OK &&
                    start_check(&place, archive) == WIRE_EXIT_OK;
         archive_close(&place);
     }
@@ -46,30 +50,38 @@ static void read_log(const struct moments *moments, uint64_t number, struct piec
     piece_close(log);
 }
 
-/* Keeps the moments that a sound full backup and sound logs lead to. The newest log may end anyhow
- * behind its last moment. */
-static void drop_damaged_moments(struct moments *moments)
+static bool needs_more(const struct moments *moments, uint64_t number, uint64_t log_bytes)
 {
-    uint64_t broken = 0; /* the last log so far that is not whole */
-    size_t next = 0, kept = 0;
-    for (uint64_t number = moments->oldest; number != 0 && number <= moments->newest; number++) {
+    for (size_t i = moments->count; i > 0 && moments->list[i - 1].number >= number; i--) {
+        const struct moment *moment = &moments->list[i - 1];
+        if (moment->number == number && moment->whole_from != UINT64_MAX &&
+            moment->log_bytes > log_bytes)
+            return true;
+    }
+    return false;
+}
+
+/* Keeps the moments that a sound full backup and sound logs lead to. An open log may end anyhow
+ * behind its last moment. */
+static void drop_damaged_moments(struct moments *moments, uint64_t first_number)
+{
+    for (size_t i = 0; i < moments->listing.count; i++) {
+        const struct listed *item = &moments->listing.items[i];
+        const enum listing_state state = item->states[LISTING_LOG];
         struct piece log;
-        bool lacks_bytes = false;
-        read_log(moments, number, &log);
-        for (; next < moments->count && moments->list[next].number == number; next++) {
-            const struct moment *moment = &moments->list[next];
-            const struct moments_full *full = moments_full_for(moments, moment, UINT64_MAX);
-            lacks_bytes = moment->log_bytes > log.size;
-            if (full != NULL && full->number > broken && !lacks_bytes)
-                moments->list[kept++] = *moment;
-        }
-        if (log.state == PIECE_SEALED || (number == moments->newest && !lacks_bytes))
+        if (item->number < first_number || item->number > moments->newest ||
+            (state != LISTING_WHOLE && state != LISTING_OPEN))
+            continue;
+        read_log(moments, item->number, &log);
+        if (log.state == PIECE_SEALED ||
+            ((state == LISTING_OPEN || item->number == moments->newest) &&
+             !needs_more(moments, item->number, log.size)))
             continue;
         piece_blame(&log);
         moments->has_damage = true;
-        broken = number;
+        moments_break_log(moments, item->number, log.size);
     }
-    moments->count = kept;
+    moments_keep_restorable(moments);
 }
 
 static void print_span(const struct admin *admin, const struct moment *first,
@@ -104,7 +116,7 @@ static void print(const struct admin *admin, const struct moments *moments)
     for (size_t first = 0, i = 0; i < moments->count; i++) {
         const struct moment *moment = &moments->list[i];
         if (i + 1 < moments->count && moment[1].time_ms > moment->until_ms &&
-            moment_covers(moment, moment[1].time_ms))
+            moment[1].run == moment->run && moment_covers(moment, moment[1].time_ms))
             continue;
         print_span(admin, &moments->list[first], moment, &json);
         first = i + 1;
@@ -119,40 +131,48 @@ static void print(const struct admin *admin, const struct moments *moments)
     wire_writer_free(&out);
 }
 
-static bool has_sound_access(const struct moments *moments)
+static bool has_sound_access(const struct moments *moments, bool needs_access)
 {
     const struct archive_place place = {.path = moments->path, .directory = -1};
     struct archive *archive = wire_calloc(1, sizeof *archive);
     archive->cluster = moments->head.cluster;
-    archive->has_access = archive_has_access(&place);
-    const bool is_sound = archive_check(&place, archive) == WIRE_EXIT_OK;
+    archive->has_access = archive_has_access(&place) || needs_access;
+    const bool is_sound = archive_check_access(&place, archive) == WIRE_EXIT_OK;
     free(archive);
     return is_sound;
 }
 
-/* The follower removes the oldest files first, so this lock keeps all of them. */
-static void lock_oldest(const struct moments *moments, struct archive_place *place)
+/* The follower removes the oldest files first, so this lock keeps all of them. Returns false if the
+ * follower has been faster. */
+static bool lock_oldest(const struct moments *moments, struct archive_place *place,
+                        struct archive *archive)
 {
     char path[PATH_MAX];
-    struct archive *archive = wire_calloc(1, sizeof *archive);
     *place = (struct archive_place){.directory = -1};
-    if (moments->full_count > 0)
+    const bool is_locked =
+        moments->full_count == 0 ||
         archive_open(moments_full_path(moments->path, moments->fulls[0].number, path), place,
-                     archive);
+                     archive) == WIRE_EXIT_OK;
     place->path = moments->path;
-    free(archive);
+    return is_locked;
 }
 
 int review_moments(const struct admin *admin, const char *path)
 {
     struct moments moments;
+    struct archive_place oldest;
+    struct archive *archive = wire_calloc(1, sizeof *archive);
     int status = moments_read(&moments, path);
+    for (int i = 1; status == WIRE_EXIT_OK && !lock_oldest(&moments, &oldest, archive) && i < TRIES;
+         i++) {
+        moments_free(&moments);
+        status = moments_read(&moments, path);
+    }
     if (status == WIRE_EXIT_OK) {
-        struct archive_place oldest;
-        lock_oldest(&moments, &oldest);
-        moments.has_damage |= !has_sound_access(&moments);
+        const uint64_t first_number = moments.full_count > 0 ? moments.fulls[0].number : 0;
+        moments.has_damage |= !has_sound_access(&moments, archive->has_access);
         drop_damaged_fulls(&moments);
-        drop_damaged_moments(&moments);
+        drop_damaged_moments(&moments, first_number);
         archive_close(&oldest);
         print(admin, &moments);
         status = moments.has_damage   ? WIRE_EXIT_STORAGE
@@ -160,5 +180,6 @@ int review_moments(const struct admin *admin, const char *path)
                                       : WIRE_EXIT_OK;
     }
     moments_free(&moments);
+    free(archive);
     return status;
 }

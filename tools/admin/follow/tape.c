@@ -28,9 +28,10 @@ static void advance(struct tape_position *position, struct span entries)
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
-static int lock(struct tape *self)
+static int lock(struct tape *self, const char *path, bool makes)
 {
-    if (mkdir(self->path, 0700) == 0 || errno == EEXIST)
+    *self = (struct tape){.path = path, .lock = -1};
+    if (!makes || mkdir(self->path, 0700) == 0 || errno == EEXIST)
         self->lock = open(self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (self->lock >= 0 && flock(self->lock, LOCK_EX | LOCK_NB) == 0)
         return WIRE_EXIT_OK;
@@ -39,6 +40,11 @@ static int lock(struct tape *self)
     else
         wire_say("'%s' cannot be opened: %s", self->path, strerror(errno));
     return WIRE_EXIT_IDENTITY;
+}
+
+int tape_lock(struct tape *self, const char *path)
+{
+    return lock(self, path, false);
 }
 
 static int found_directory(struct tape *self, uint64_t cluster)
@@ -80,7 +86,7 @@ static int mend_list(const struct moments *found)
     struct piece list;
     struct span record;
     moments_open_piece(found, found->newest, "moments", &list);
-    while (piece_next(&list, &record))
+    while (list.size < found->open_bytes && piece_next(&list, &record))
         continue;
     return piece_mend(&list);
 }
@@ -118,9 +124,8 @@ static int resume(struct tape *self, const struct moments *found)
 
 int tape_open(struct tape *self, const char *path, uint64_t cluster, struct moments *found)
 {
-    *self = (struct tape){.path = path, .lock = -1};
     *found = (struct moments){0};
-    int status = lock(self);
+    int status = lock(self, path, true);
     if (status == WIRE_EXIT_OK && !moments_are_in(path))
         status = found_directory(self, cluster);
     if (status == WIRE_EXIT_OK)
@@ -134,6 +139,7 @@ int tape_open(struct tape *self, const char *path, uint64_t cluster, struct mome
         return WIRE_EXIT_IDENTITY;
     }
     self->head = found->head;
+    self->head.began_ms = self->head.began_ms == 0 ? when_now_ms() : self->head.began_ms;
     self->number = found->newest;
     return found->newest == 0 ? WIRE_EXIT_OK : resume(self, found);
 }
@@ -141,7 +147,7 @@ int tape_open(struct tape *self, const char *path, uint64_t cluster, struct mome
 /* --- writing ---------------------------------------------------------------------------------- */
 
 /* A file whose write has failed may end amid a record. The next tape_open mends it. */
-static int seal(struct tape *self)
+int tape_seal(struct tape *self)
 {
     int status = WIRE_EXIT_OK;
     const bool is_open = self->list.file != NULL;
@@ -157,7 +163,7 @@ static int seal(struct tape *self)
 
 int tape_close(struct tape *self)
 {
-    const int status = seal(self);
+    const int status = tape_seal(self);
     if (self->lock >= 0)
         close(self->lock);
     return status;
@@ -166,7 +172,7 @@ int tape_close(struct tape *self)
 int tape_turn(struct tape *self)
 {
     char name[MOMENTS_NAME_BYTES];
-    int status = seal(self);
+    int status = tape_seal(self);
     self->number++;
     self->durable_bytes = 0;
     if (status == WIRE_EXIT_OK && !self->goes_on) {
@@ -221,8 +227,15 @@ int tape_note_quiet(struct tape *self, struct moment_quiet quiet)
 static bool remove_full(const struct tape *self, uint64_t number)
 {
     char path[PATH_MAX];
-    return access(moments_full_path(self->path, number, path), F_OK) != 0 ||
-           archive_remove(path) == WIRE_EXIT_OK;
+    struct stat about;
+    if (stat(moments_full_path(self->path, number, path), &about) == 0 ? !S_ISDIR(about.st_mode)
+                                                                       : errno == ENOENT)
+        return true;
+    if (archive_remove_own_files(path) != WIRE_EXIT_OK)
+        return false;
+    if (access(path, F_OK) == 0)
+        wire_warn("'%s' holds other files, which stay", path);
+    return true;
 }
 
 static bool remove_piece(const struct tape *self, uint64_t number, const char *kind)
@@ -236,34 +249,71 @@ static bool remove_piece(const struct tape *self, uint64_t number, const char *k
     return false;
 }
 
-/* A follower that meets one gap after another would else fill its disk with those. */
-static void remove_unused_fulls(const struct tape *self, const struct moments *moments)
+static void tell_removal(const struct tape *self, const struct moments *moments, uint64_t first,
+                         uint64_t last)
 {
+    char when[WHEN_BYTES] = "";
+    for (size_t i = 0; i < moments->count && when[0] == '\0'; i++) {
+        if (moments_full_for(moments, &moments->list[i], UINT64_MAX)->number > last)
+            when_text(moments->list[i].time_ms, when);
+    }
+    wire_say("removed the files with the numbers %" PRIu64 " to %" PRIu64 " from '%s'%s%s", first,
+             last, self->path, when[0] == '\0' ? "" : "; its oldest moment is now ", when);
+}
+
+/* A restore locks its full backup, so the oldest files go first, and a refusal ends it. */
+struct tape_pruned tape_remove_before(const struct tape *self, const struct moments *moments,
+                                      uint64_t number)
+{
+    uint64_t first = 0, last = 0;
+    bool is_done = true;
+    for (size_t i = 0; i < moments->listing.count && is_done; i++) {
+        const struct listed *item = &moments->listing.items[i];
+        const bool has_files = item->states[LISTING_FULL] != LISTING_ABSENT ||
+                               item->states[LISTING_LOG] != LISTING_ABSENT ||
+                               item->states[LISTING_MOMENTS] != LISTING_ABSENT;
+        if (item->number >= number || !has_files)
+            continue;
+        is_done = remove_full(self, item->number) && remove_piece(self, item->number, "moments") &&
+                  remove_piece(self, item->number, "log");
+        first = first == 0 ? item->number : first;
+        last = is_done ? item->number : last;
+    }
+    if (last != 0)
+        tell_removal(self, moments, first, last);
+    return (struct tape_pruned){last != 0, !is_done};
+}
+
+static void remove_useless_full(const struct tape *self, uint64_t number, const char *why,
+                                struct tape_pruned *pruned)
+{
+    char path[PATH_MAX];
+    const bool is_removed = remove_full(self, number);
+    if (is_removed)
+        wire_say("removed '%s', %s", moments_full_path(self->path, number, path), why);
+    pruned->has_removed |= is_removed;
+    pruned->has_failed |= !is_removed;
+}
+
+/* A follower that meets one gap after another would else fill its disk with unused full backups. */
+struct tape_pruned tape_prune(const struct tape *self, const struct moments *moments,
+                              uint64_t keep_ms)
+{
+    const uint64_t needed = moments_oldest_needed(moments, keep_ms);
+    struct tape_pruned pruned = tape_remove_before(self, moments, needed);
     size_t next = 0;
     for (size_t i = 0; i + 1 < moments->full_count && !moments->has_damage; i++) {
         const uint64_t number = moments->fulls[i].number;
         while (next < moments->count &&
                moments_full_for(moments, &moments->list[next], UINT64_MAX)->number < number)
             next++;
-        if (number >= moments->oldest &&
-            (next == moments->count || moments->list[next].run > number))
-            remove_full(self, number);
+        if (number >= needed && (next == moments->count || moments->list[next].run > number))
+            remove_useless_full(self, number, "which leads to no moment", &pruned);
     }
-}
-
-/* A restore locks its full backup, so the oldest files go first, and a refusal ends it. */
-void tape_prune(const struct tape *self, uint64_t keep_ms)
-{
-    struct moments moments;
-    if (moments_read(&moments, self->path) == WIRE_EXIT_OK) {
-        moments_keep_restorable(&moments);
-        const uint64_t needed = moments_oldest_needed(&moments, keep_ms);
-        remove_piece(self, moments.oldest - 1, "log"); /* a crash may have left it */
-        while (moments.oldest < needed && remove_full(self, moments.oldest) &&
-               remove_piece(self, moments.oldest, "moments") &&
-               remove_piece(self, moments.oldest, "log"))
-            moments.oldest++;
-        remove_unused_fulls(self, &moments);
+    for (size_t i = 0; i < moments->listing.count; i++) {
+        const struct listed *item = &moments->listing.items[i];
+        if (item->number >= needed && item->states[LISTING_FULL] == LISTING_UNFINISHED)
+            remove_useless_full(self, item->number, "which was never completed", &pruned);
     }
-    moments_free(&moments);
+    return pruned;
 }

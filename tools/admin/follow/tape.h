@@ -27,6 +27,11 @@ struct tape {
  * whether the last run can go on. Fills *found. The caller always calls moments_free and
  * tape_close. */
 int tape_open(struct tape *self, const char *path, uint64_t cluster, struct moments *found);
+/* Only locks an existing directory, for tape_remove_before. The caller always calls tape_close. */
+int tape_lock(struct tape *self, const char *path);
+/* Completes and closes the newest files. */
+int tape_seal(struct tape *self);
+/* Likewise, and unlocks the directory. */
 int tape_close(struct tape *self);
 
 /* Completes the newest files, and makes the next ones. They begin a run unless `goes_on` is set. */
@@ -39,7 +44,16 @@ int tape_sync(struct tape *self);
 int tape_add_moment(struct tape *self, struct moment_record *record);
 int tape_note_quiet(struct tape *self, struct moment_quiet quiet);
 
-/* Removes what is not needed to restore so much of the latest time. A failure is no harm. */
-void tape_prune(const struct tape *self, uint64_t keep_ms);
+/* These two need no room on the disk, and log what they remove. Call moments_keep_restorable first. */
+struct tape_pruned {
+    bool has_removed, has_failed;
+};
+
+/* Removes all files with a lower number. */
+struct tape_pruned tape_remove_before(const struct tape *self, const struct moments *moments,
+                                      uint64_t number);
+/* Removes what is not needed to restore so much of the latest time. No full backup is under way. */
+struct tape_pruned tape_prune(const struct tape *self, const struct moments *moments,
+                              uint64_t keep_ms);
 
 #endif

@@ -260,6 +260,7 @@ static int open_moment(struct moments *moments, uint64_t until_ms, struct archiv
                        struct archive *archive)
 {
     char when[WHEN_BYTES], age[WORDS_BYTES];
+    const uint64_t newest_id = moments->count == 0 ? 0 : moments->list[moments->count - 1].id;
     moments_keep_restorable(moments);
     struct moments_choice choice = moments_choose(moments, until_ms);
     if (until_ms == 0 && moments->count > 0)
@@ -267,6 +268,12 @@ static int open_moment(struct moments *moments, uint64_t until_ms, struct archiv
     if (choice.found == NULL) {
         tell_lack(moments, until_ms, choice);
         return moments->has_damage ? WIRE_EXIT_STORAGE : WIRE_EXIT_FAILED;
+    }
+    if (until_ms == 0 && choice.found->id != newest_id && choice.found->hole_ms != 0 &&
+        moments->has_damage) {
+        wire_say("the newest moments are lost; --until '%s' takes the last one before them",
+                 when_text(choice.found->until_ms, when));
+        return WIRE_EXIT_STORAGE;
     }
     const uint64_t moment_ms =
         until_ms != 0 && until_ms < choice.found->until_ms ? until_ms : choice.found->until_ms;

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "wire/base/hash.h"
@@ -144,6 +145,20 @@ bool piece_next(struct piece *self, struct span *record)
         return stop(self, PIECE_SEALED);
     self->size += sizeof head + size;
     return true;
+}
+
+uint64_t piece_look_at_end(struct piece *self)
+{
+    struct stat about = {0};
+    struct span record;
+    if (self->state == PIECE_GOES_ON && fstat(fileno(self->file), &about) != 0)
+        stop(self, PIECE_UNREADABLE);
+    piece_seek(self, about.st_size < HEAD_BYTES ? 0 : (uint64_t)about.st_size - HEAD_BYTES);
+    self->record_bytes_max = 0;
+    if (!piece_next(self, &record) && self->state == PIECE_DAMAGED)
+        self->state = PIECE_CUT;
+    piece_close(self);
+    return (uint64_t)about.st_size;
 }
 
 void piece_blame(const struct piece *self)

@@ -49,6 +49,9 @@ void piece_seek(struct piece *self, uint64_t offset);
 /* Returns false if no sound record follows, and then the state says why. *record is valid until the
  * next call. */
 bool piece_next(struct piece *self, struct span *record);
+/* Looks only at the file's end, and closes it. The state is then SEALED, CUT or UNREADABLE. Returns
+ * the file's size. */
+uint64_t piece_look_at_end(struct piece *self);
 /* Says why reading has ended before a seal. */
 void piece_blame(const struct piece *self);
 /* After reading: drops all behind the sound records, and seals the file. */

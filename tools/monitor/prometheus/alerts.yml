@@ -138,6 +138,14 @@ groups:
           summary: "the latest changes cannot be restored: read the log of madkv-follow.service"
           runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_lags"
 
+      - alert: MadkvBackupAtRisk
+        expr: madkv_backup_problem == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the backup that follows the cluster reports {{ $labels.problem }}: read the log of madkv-follow.service"
+          runbook_url: "file:///usr/share/doc/madkv/tools/docs/runbook.md#backup_at_risk"
+
       - alert: MadkvReplicaSlow
         expr: madkv_notice{notice="slow"} == 1
         for: 5m

@@ -1,5 +1,6 @@
 #include "tools/monitor/view/render.h"
 
+#include "tools/monitor/followers.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 #include "wire/cli/json.h"
@@ -106,6 +107,21 @@ static void write_engines(struct json *json, const struct picture *picture)
     json_close(json, ']');
 }
 
+static void write_followers(struct json *json, const struct picture *picture)
+{
+    json_number_member(json, "backup_lag_ms", picture->backup_lag_ms.value);
+    json_open_member(json, "followers", '[');
+    for (size_t i = 0; i < picture->follower_count; i++) {
+        json_open(json, '{');
+        json_number_member(json, "id", picture->followers[i].began_ms);
+        json_number_member(json, "lag_ms", picture->followers[i].lag_ms);
+        for (size_t k = 0; k < FOLLOWERS_PROBLEMS; k++)
+            json_bool_member(json, followers_problems[k].word, picture->followers[i].problems & followers_problems[k].bit);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}
+
 void render_json(const struct picture *picture, struct wire_writer *out)
 {
     struct json json = {.out = out};
@@ -130,7 +146,7 @@ void render_json(const struct picture *picture, struct wire_writer *out)
     if (picture->notes_backups)
         json_known_member(&json, "backup_age_s", picture->backup_age_s.known, picture->backup_age_s.value);
     if (picture->backup_lag_ms.known)
-        json_number_member(&json, "backup_lag_ms", picture->backup_lag_ms.value);
+        write_followers(&json, picture);
     if (picture->engine_count > 0)
         write_engines(&json, picture);
     if (picture->has_activity)

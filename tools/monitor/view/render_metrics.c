@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/followers.h"
 #include "tools/monitor/top.h"
 #include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
@@ -424,9 +425,15 @@ void render_metrics(const struct picture *picture, struct wire_writer *out)
     add_head(out, "madkv_backup_age_seconds", "gauge", "Age of the last complete backup; no sample without one.");
     if (picture->backup_age_s.known)
         add_sample(out, "madkv_backup_age_seconds", "", (double)picture->backup_age_s.value);
-    add_head(out, "madkv_backup_lag_seconds", "gauge", "Age of the newest moment of a backup that follows; no sample without one.");
+    add_head(out, "madkv_backup_lag_seconds", "gauge", "Age of the newest restorable moment of the follower that lags most; no sample without one.");
     if (picture->backup_lag_ms.known)
         add_sample(out, "madkv_backup_lag_seconds", "", (double)picture->backup_lag_ms.value / 1000);
+    add_head(out, "madkv_backup_problem", "gauge", "1: a backup that follows the cluster has the problem that the label names.");
+    for (size_t i = 0; i < FOLLOWERS_PROBLEMS && picture->follower_count > 0; i++) {
+        char label[48];
+        snprintf(label, sizeof label, "problem=\"%s\"", followers_problems[i].word);
+        add_sample(out, "madkv_backup_problem", label, (picture->backup_problems & followers_problems[i].bit) != 0);
+    }
     add_groups(picture, out);
     add_replicas(picture, out);
     add_latencies(picture, out);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/followers.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/stages.h"
 #include "tools/monitor/trouble.h"
@@ -342,9 +343,18 @@ static void add_backup(struct page *page, const struct picture *picture)
                           words_age(age, picture->backup_age_s.value * 1000));
     else if (picture->notes_backups)
         wire_write_format(page->out, "the managers know of no complete backup\n");
-    if (picture->backup_lag_ms.known)
-        wire_write_format(page->out, "the backup that follows the cluster lags by %s\n",
-                          words_age(age, picture->backup_lag_ms.value));
+    for (size_t i = 0; i < picture->follower_count; i++) {
+        const struct picture_follower *follower = &picture->followers[i];
+        wire_write_text(page->out, "the backup that follows the cluster");
+        if (picture->follower_count > 1)
+            wire_write_format(page->out, " as follower %llu", (unsigned long long)follower->began_ms);
+        wire_write_format(page->out, " lags by %s", words_age(age, follower->lag_ms));
+        for (size_t k = 0; k < FOLLOWERS_PROBLEMS; k++) {
+            if (follower->problems & followers_problems[k].bit)
+                wire_write_format(page->out, "; %s", followers_problems[k].text);
+        }
+        wire_write_text(page->out, "\n");
+    }
 }
 
 void render_text(const struct picture *picture, bool colour, const char *log_dir,

@@ -201,17 +201,36 @@ TEST(test_acceptor_keeps_its_log_for_the_slower_backup_until_that_has_gone)
     ask_as_backup((struct wire_log_ask_body){.hold = 40, .backup = 2, .lag_ms = 3000});
     accept_one(51);
     assert_log_begins_with(20);
-    ck_assert_uint_eq(stand_figure(stand, "acceptor.followed_lag_ms"), 3000);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.followed_lag_ms"), 9000);
     ask_as_backup((struct wire_log_ask_body){.hold = 30, .backup = 1});
     accept_one(52);
     assert_log_begins_with(30);
     stand->now += 60 * WIRE_SECOND;
     ask_as_backup((struct wire_log_ask_body){.hold = 40, .backup = 2});
     accept_one(53);
-    assert_log_begins_with(40);
-    stand->now += WIRE_SECOND * 24 * 3600;
+    assert_log_begins_with(30);
+    ck_assert_uint_ge(stand_figure(stand, "acceptor.followed_lag_ms"), 60000);
+    stand->now += WIRE_SECOND * (24 * 3600 - 60);
     accept_one(54);
+    assert_log_begins_with(40);
+    stand->now += 60 * WIRE_SECOND;
+    accept_one(55);
     assert_log_begins_with(51);
+}
+
+TEST(test_acceptor_shows_each_backup_and_forgets_the_longest_silence_first)
+{
+    begin(50);
+    for (uint8_t i = 0; i <= WIRE_FOLLOWERS_MAX; i++) {
+        stand->now += WIRE_MS;
+        ask_as_backup((struct wire_log_ask_body){.hold = 9, .backup = 1});
+        ask_as_backup((struct wire_log_ask_body){.hold = 9, .backup = 1 + i, .problems = i});
+    }
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.backup_0_began_ms"), 1);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.backup_1_problems"), WIRE_FOLLOWERS_MAX);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.backup_2_began_ms"), 3);
+    ask_as_backup((struct wire_log_ask_body){0});
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.followed_slot"), 0);
 }
 
 TEST(test_backup_gets_only_chosen_slots_that_continue_its_own)
