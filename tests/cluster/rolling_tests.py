@@ -68,7 +68,8 @@ def require_programs(cluster, build, release):
 def resident_of(place, cluster, release):
     """A resident, unless the servers of that release know no watches."""
     has_watches = release not in (releases.FORMAT_3, releases.FORMAT_4)
-    return resident(cluster.manager_addrs, place.directory) if has_watches else contextlib.nullcontext()
+    is_followed = release != releases.FORMAT_6   # its cluster stays compatible with 0.1.0
+    return resident(cluster.manager_addrs, place.directory, is_followed) if has_watches else contextlib.nullcontext()
 
 
 def upgrade_all(place, release, protocol, managers_first, is_small=False):

@@ -14,6 +14,7 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         load          clients that call at random, and their history for madkv-check
         guests        the examples as a load, each with its invariant
         resident      an application that began before an operation, and must work after it
+        follower      its `backup --follow`, which must restore the right pairs
     Faults
         scene         a cluster under load, in which each fault is proved and told
         plans         the named plans of tools/faults/chaos

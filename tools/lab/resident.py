@@ -3,8 +3,9 @@
     with resident(cluster.manager_addrs, place.directory):
         ...     # replace, resize, restart
 
-It is one client of the Python module with writers in threads, a watch and a lock, and one madkv-redis. A new client
-proves less: it gets today's addresses, and has nothing that could be out of date.
+It is one client of the Python module with writers in threads, a watch and a lock, and one madkv-redis. A backup
+follows the cluster beside it (follower.py). A new client proves less: it gets today's addresses, and has nothing that
+could be out of date.
 """
 
 import contextlib
@@ -16,6 +17,7 @@ from collections.abc import Callable, Iterator
 
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
+from lab.follower import Follower
 from lab.guests import python_module
 from lab.processes import running, wait_listening
 
@@ -43,6 +45,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         self._seen: dict[str, int] = {}     # by key: the last event since a reset
         self._resets = 0
         self._rewound: set[str] = set()     # keys whose calls may fail, and whose counts may fall
+        self.follower = Follower(manager_addrs, self._client, self._counts)
 
     def start(self) -> None:
         """Returns once all parts have worked."""
@@ -58,6 +61,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
     def stop(self) -> None:
         """Also ends calls that wait for the cluster."""
         self._stopped.set()
+        self.follower.stop()
         self._client.close()
         with contextlib.suppress(OSError):
             self._proxy.shutdown(socket.SHUT_RDWR)
@@ -135,6 +139,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         """Each writer goes on, the watch follows, and the lock was held until now. Returns what was done so far."""
         self.wait_for_writes()
         self._retake_lock(is_lost=False)
+        self.follower.require_restores()
         return (f"a program that ran from the beginning has kept its lock, and made {sum(self._counts.values())} "
                 f"additions, each counted once; its watch had {self._resets} resets")
 
@@ -148,10 +153,11 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         self._wait("followed by the resident's writers", lambda: not self._rewound)
         self._wait("reset (the resident's watch)", lambda: self._resets > resets)
         self._retake_lock(is_lost=True)
+        self.follower.follow_restored_cluster()
 
 
 @contextlib.contextmanager
-def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
+def resident(manager_addrs: str, directory: str, is_followed: bool = True) -> Iterator[Resident]:
     """A Resident at work, which must still work when the block ends. The log of its proxy is in `directory`."""
     port = local.free_ports(1)[0]
     command = [local.program_path("madkv-redis"), "--manager_addrs", manager_addrs, "--listen", f"{local.HOST}:{port}",
@@ -162,6 +168,8 @@ def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
             program = Resident(manager_addrs, f"resident{port}", connection)
             try:
                 program.start()
+                if is_followed:
+                    program.follower.start(os.path.join(directory, f"follows{port}"))
                 yield program
                 program.require_works()
             finally:
