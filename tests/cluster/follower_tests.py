@@ -203,6 +203,7 @@ def test_copy_whose_list_is_ahead_of_its_log_restores_and_goes_on(place):
         follower.stop()
         os.truncate(follower.files("log")[-1], size)
         write(follower.files("full")[0] + "/partition-unfinished", "-another host")
+        require("last log ends before" in run("madkv-admin", ["check", follower.path]).succeeded(), "check is silent")
         require(newest_pairs(follower.path) == {"a": "first"} and times_in(follower.path)[-1][1] < second_ms, "too new")
         run("madkv-admin", ["check", follower.path, "--until", stamp(second_ms)]).refused(EXIT_FAILED, "newest moment")
         follower.start().stop()

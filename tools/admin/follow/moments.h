@@ -90,6 +90,7 @@ struct moments {
     struct listing listing;  /* of all its files */
     bool is_open;            /* the newest file of moments has no seal, or is ahead of its log */
     uint64_t open_bytes;     /* then so many of its bytes hold moments that the log has */
+    size_t ahead_count;      /* moments behind those, which are not in the list */
     bool has_damage;         /* some file could not be read, and that was said */
 };
 

@@ -126,6 +126,7 @@ static void drop_moments_behind(struct moments *self, uint64_t log_bytes, bool i
     while (self->count > 0 && self->list[self->count - 1].number == self->newest &&
            self->list[self->count - 1].log_bytes > log_bytes) {
         const struct moment *moment = &self->list[--self->count];
+        self->ahead_count++;
         self->open_bytes = moment->offset;
         self->is_open = is_list_sound;
         note_hole(self, moment->time_ms);

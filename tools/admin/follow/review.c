@@ -108,6 +108,7 @@ static void print(const struct admin *admin, const struct moments *moments)
     json_number_member(&json, "full_backups", moments->full_count);
     json_bool_member(&json, "is_damaged", moments->has_damage);
     json_bool_member(&json, "is_open", moments->is_open);
+    json_number_member(&json, "moments_without_log", moments->ahead_count);
     json_open_member(&json, "times", '[');
     if (!admin->json)
         printf("checked %s: it follows cluster %016" PRIx64 "%s, and can restore %s\n",
@@ -128,6 +129,10 @@ static void print(const struct admin *admin, const struct moments *moments)
     else if (moments->is_open)
         printf("Its last file is open: the backup still runs, was killed, or was copied "
                "meanwhile.\n");
+    if (!admin->json && moments->ahead_count > 0)
+        printf(
+            "Its last log ends before %zu later moment%s: it was copied meanwhile, or cut short.\n",
+            moments->ahead_count, moments->ahead_count == 1 ? "" : "s");
     wire_writer_free(&out);
 }
 
