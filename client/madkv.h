@@ -542,6 +542,36 @@ struct madkv_lease_view {
 /* Has the library keep *view current while the lease is held. It uses *view until madkv_lease_forget or madkv_close. */
 bool madkv_lease_show(struct madkv *kv, uint64_t lease, struct madkv_lease_view *view);
 
+/* A turn is one wait for a key and one tenure of it, which no handle owns: any client may take each step, and may repeat it.
+ * That suits a server that takes locks for remote callers. Turns share exclusion and queue with all other locks. */
+enum madkv_turn_step {
+    MADKV_TURN_TAKE,   /* as madkv_lease_start; if the turn has the key already, renew it once */
+    MADKV_TURN_CREATE, /* likewise, as madkv_lease_create */
+    MADKV_TURN_END,    /* delete the turn's key, or leave the lock's queue */
+};
+
+struct madkv_turn {
+    const void *id;            /* random, and new for each turn */
+    size_t id_size;            /* its bytes: 16 to 255 */
+    enum madkv_turn_step step; /* what to do */
+};
+
+/* Begins a lease that takes one step. The handle neither renews nor deletes its key, so forget the lease as soon as it is
+ *
+ *     HELD      the turn has the key for valid_ms
+ *     FAILED    with MADKV_LATE it keeps its place in the queue, and the next step should follow at once
+ *     LOST      the turn is over; the service remembers that for a minute
+ *     RELEASED  by MADKV_TURN_END; was_held: it has deleted the key
+ *
+ * All steps and renewals of a turn need the same TTL. The id finds a key that is no lock only for a minute after it was taken. */
+enum madkv_outcome madkv_lease_start_turn(struct madkv *kv, const struct madkv_leasing *what, const struct madkv_turn *turn,
+                                          uint64_t *lease);
+/* As madkv_start_check, below: if the key's version is `token`, its TTL begins anew. Like an automatic renewal that is no write.
+ * The result's item has the token from now on, which differs only at servers before 0.4.0. Rely on the key for nine tenths of
+ * the TTL, counted from before this call. */
+enum madkv_outcome madkv_start_renewal(struct madkv *kv, const void *key, size_t key_size, uint64_t token, uint64_t ttl_ms,
+                                       uint64_t *call);
+
 /* Blocks like madkv_lock_acquire, but can also take a lease, or name the holder. Use madkv_lock_renew and
  * madkv_lock_release on the result. */
 enum madkv_outcome madkv_lock_acquire_with(struct madkv *kv, const struct madkv_leasing *what, struct madkv_lock **lock);
@@ -618,8 +648,8 @@ enum madkv_outcome madkv_wait(struct madkv *kv, int64_t timeout_ms, struct madkv
  * other numbers are ignored. Returns MADKV_OK, or MADKV_HUNG_UP for lack of memory. */
 enum madkv_outcome madkv_cancel(struct madkv *kv, uint64_t call);
 /* Lets any number of calls be in flight, for a program that serves many callers. Up to 256 for a partition are under way,
- * and the others wait in its queue, so a dead partition holds up no other. Scans and transactions over partitions share
- * one more queue, and keep no order with other calls.
+ * and the others wait in its queue, so a dead partition holds up no other. Transactions over partitions have a queue
+ * for each set of partitions, up to 128 at a time, and scans have one more. Both keep no order with other calls.
  *
  * bytes: for all unfinished calls together, each with its key, its value and about 250 bytes more. A queue takes a call while
  * it is empty or has fewer bytes than are still free; else the call gets MADKV_FULL. 0, the default: no queues. A clone
@@ -707,6 +737,9 @@ void madkv_defer_events(struct madkv *kv);
 bool madkv_take_event(struct madkv *kv, uint64_t watch, struct madkv_event *event);
 /* Asks for one more MADKV_EVENT_CURRENT, and returns at once. MADKV_INVALID: there is no such watch. */
 enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch);
+/* Returns true if a partition has left the watch without an answer for 8 seconds, or the handle has not found the cluster yet.
+ * Changes may then be late, but none is lost. After a madkv_sync, MADKV_EVENT_CURRENT says that the watch has caught up. */
+bool madkv_watch_is_stalled(struct madkv *kv, uint64_t watch);
 /* The resume token just after the last event that was taken: a string of hex digits, good until the next madkv_place. A program
  * that stores it together with what it made of the events does nothing twice after a restart. NULL: there is no such watch. */
 const char *madkv_place(struct madkv *kv, uint64_t watch);

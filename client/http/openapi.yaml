@@ -11,7 +11,10 @@ security: [{}, {token: []}]
 
 paths:
   /v1/keys/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    parameters: &keyed
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/name"
+      - $ref: "#/components/parameters/timeout_ms"
     get:
       operationId: get
       summary: Reads a key.
@@ -67,16 +70,16 @@ paths:
       responses: *written
 
   /v1/counters/{key}:
+    parameters: *keyed
     post:
       operationId: add
       summary: Adds to the whole number that a key holds, and returns the sum as "value". Without ttl_ms the TTL stays.
       parameters:
-        - $ref: "#/components/parameters/key"
         - {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
         - $ref: "#/components/parameters/ttl_ms"
+        - {name: new_ttl_ms, in: query, description: A TTL that only a new key gets., schema: {type: integer, format: int64, minimum: 1}}
         - $ref: "#/components/parameters/lock"
         - $ref: "#/components/parameters/token"
-        - $ref: "#/components/parameters/timeout_ms"
         - $ref: "#/components/parameters/If-Match"
         - $ref: "#/components/parameters/If-None-Match"
         - $ref: "#/components/parameters/Idempotency-Key"
@@ -150,6 +153,7 @@ paths:
         - {name: place, in: query, description: Goes on behind the event with this id., schema: {type: string}}
         - {name: keys_only, in: query, schema: {type: boolean}}
         - {name: from_now, in: query, description: Skips the list., schema: {type: boolean}}
+        - {name: outages, in: query, description: "Tells an outage by events, and not by comments.", schema: {type: boolean}}
         - $ref: "#/components/parameters/timeout_ms"
         - {name: Last-Event-ID, in: header, description: Overrides place., schema: {type: string}}
       responses:
@@ -164,12 +168,56 @@ paths:
                 expired: {$ref: "#/components/schemas/change"}
                 current: {type: object, maxProperties: 0}
                 reset: {type: object, maxProperties: 0}
+                disconnected: {type: object, maxProperties: 0}
                 failed: {$ref: "#/components/schemas/refusal"}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
 
   /v1/locks/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/timeout_ms"}]
+    parameters: *keyed
+    put:
+      operationId: takeLock
+      summary: With id it takes the lock, and with token it renews it. Each may be repeated.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/own_token"
+        - $ref: "#/components/parameters/turn_ttl_ms"
+        - name: wait_ms
+          in: query
+          description: With id, waits so long before a 409; without it, tries once. A repeat keeps the place in the queue.
+          schema: {type: integer, minimum: 0, maximum: 30000}
+      requestBody: {description: "With id, the holder's name, at most 255 bytes.", content: {application/octet-stream: {}}}
+      responses: &taken
+        "200":
+          description: The client has the key.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, token, deadline_ms]
+                additionalProperties: false
+                properties:
+                  outcome: {const: applied}
+                  token: {$ref: "#/components/schemas/digits"}
+                  deadline_ms: {type: integer, format: int64, description: The client may rely on the key so long after it sent the request.}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
+    delete:
+      operationId: releaseLock
+      summary: Releases the lock of a token or an id, or takes an id out of the queue.
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/own_token"}]
+      responses: &released
+        "200":
+          description: The turn is over. "found" says whether it had the key until this request.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, found]
+                additionalProperties: false
+                properties: {outcome: {const: applied}, found: {type: boolean}}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
     post:
       operationId: lock
       summary: Waits for the lock, and holds it until the client closes the connection.
@@ -212,50 +260,83 @@ paths:
         5XX: {$ref: "#/components/responses/refusal"}
 
   /v1/leases/{key}:
+    parameters: *keyed
+    put:
+      operationId: takeLease
+      summary: With id it sets the key to the body, and with token it renews it. Each may be repeated.
+      parameters:
+        - $ref: "#/components/parameters/id"
+        - $ref: "#/components/parameters/own_token"
+        - $ref: "#/components/parameters/turn_ttl_ms"
+        - $ref: "#/components/parameters/If-None-Match"
+      requestBody: {description: "With id, at most 1 MiB.", content: {application/octet-stream: {}}}
+      responses: *taken
+    delete:
+      operationId: releaseLease
+      summary: Removes the key of a token or an id.
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/own_token"}]
+      responses: *released
     post:
       operationId: lease
       summary: Keeps a key at the body's value until the client closes the connection, and then removes it.
       parameters:
-        - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/hold_ttl_ms"
-        - $ref: "#/components/parameters/timeout_ms"
         - $ref: "#/components/parameters/If-None-Match"
       requestBody: {description: At most 1 MiB., content: {application/octet-stream: {}}}
       responses: *held
+
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Counts requests, outcomes, streams and held keys, for Prometheus.
+      responses:
+        "200": {description: The metrics., content: {text/plain; version=0.0.4: {}}}
+        4XX: {$ref: "#/components/responses/refusal"}
+        5XX: {$ref: "#/components/responses/refusal"}
 
   /live:
     get:
       operationId: live
       summary: Succeeds while the program serves.
       security: []
-      responses:
+      responses: &live
         "200": {description: It serves., content: {application/json: {schema: {const: {live: true}}}}}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
+    head: {operationId: liveHead, summary: The same without a body., security: [], responses: *live}
 
   /ready:
+    parameters: [{$ref: "#/components/parameters/timeout_ms"}]
     get:
       operationId: ready
       summary: Succeeds if the cluster answers a read of one key.
       security: []
-      parameters: [{$ref: "#/components/parameters/timeout_ms"}]
-      responses:
+      responses: &ready
         "200": {description: It has answered., content: {application/json: {schema: {const: {ready: true}}}}}
         4XX: {$ref: "#/components/responses/refusal"}
         5XX: {$ref: "#/components/responses/refusal"}
+    head: {operationId: readyHead, summary: The same without a body., security: [], responses: *ready}
 
 components:
   securitySchemes:
     token: {type: http, scheme: bearer}
 
   parameters:
-    key: {name: key, in: path, required: true, description: 1 to 511 bytes., schema: {type: string}}
+    key: {name: key, in: path, required: true, description: "1 to 511 bytes, or - with name.", schema: {type: string}}
+    name: {name: name, in: query, description: "The key, where no proxy rewrites it.", schema: {type: string}}
     ttl_ms: {name: ttl_ms, in: query, description: The key expires after so long., schema: {type: integer, format: int64, minimum: 1}}
     hold_ttl_ms:
       name: ttl_ms
       in: query
       description: The key expires so long after its last renewal.
       schema: {type: integer, format: int64, minimum: 100, default: 10000}
+    turn_ttl_ms:
+      name: ttl_ms
+      in: query
+      description: The key expires so long after its last renewal; by default 10000. A renewal needs it, and it must stay the same.
+      schema: {type: integer, format: int64, minimum: 100}
+    id: {name: id, in: query, description: "Random, and new for each turn.", schema: {type: string, minLength: 16, maxLength: 255}}
+    own_token: {name: token, in: query, description: The token of the last reply., schema: {$ref: "#/components/schemas/digits"}}
     timeout_ms: {name: timeout_ms, in: query, description: Overrides --timeout., schema: {type: integer, minimum: 1, maximum: 3600000}}
     lock: {name: lock, in: query, description: The lock or leased key that fences this write., schema: {type: string}}
     token: {name: token, in: query, description: Its fencing token., schema: {$ref: "#/components/schemas/digits"}}
@@ -308,8 +389,8 @@ components:
       properties:
         outcome: {enum: [not_applied, unknown, applied]}
         error:
-          enum: [invalid, unauthorized, forbidden, not_found, method, fenced, taken, no_number, condition, too_large, key_reused,
-                 refused, busy, unavailable, no_answer, results_lost]
+          enum: [invalid, unauthorized, forbidden, not_found, method, fenced, taken, lost, no_number, condition, too_large,
+                 key_reused, refused, busy, unavailable, no_answer, results_lost]
         message: {type: string}
         which: {type: integer, description: "The index of a transaction's condition or operation that failed, from 0."}
     transaction:
@@ -328,11 +409,11 @@ components:
           type: array
           maxItems: 1024
           items:
-            description: A key, and a value for put. "by" is for add, and ttl_ms for put, add and set_ttl.
+            description: A key, and a value for put. "by" is only for add, which adds 1 without it. ttl_ms is for put, add and set_ttl.
             allOf: [{$ref: "#/components/schemas/key"}, {$ref: "#/components/schemas/value"}]
             required: [op]
             properties:
               op: {enum: [get, put, delete, add, set_ttl]}
-              by: {type: integer, format: int64, default: 1}
+              by: {type: integer, format: int64}
               ttl_ms: {type: integer, format: int64, minimum: 1}
             unevaluatedProperties: false

@@ -23,8 +23,8 @@ struct store_ticket {
     void *owner; /* the argument of `hear` */
 };
 
-/* Takes over the handle, and has the loop (loop.h) deliver all results. */
-struct store *store_new(struct madkv *kv, int loop);
+/* Takes over the handle, and has the loop (loop.h) deliver all results. queue_bytes: for unfinished calls; beyond them a call gets MADKV_FULL. */
+struct store *store_new(struct madkv *kv, int loop, size_t queue_bytes);
 /* Releases no lease: each one that is left ends with its TTL. */
 void store_free(struct store **store);
 
@@ -34,6 +34,8 @@ bool store_choose(struct store *self, struct store_ticket *ticket, int64_t timeo
 /* The owner has begun ticket->number on that handle. The ticket must not move while it is in use.
  */
 void store_expect(struct store *self, struct store_ticket *ticket);
+/* Of a lease whose ticket is in use. */
+struct madkv_lease_status store_lease_status(const struct store_ticket *ticket);
 /* Ends the watch, or releases the lease, and no result follows. It ignores a ticket out of use. */
 void store_drop(struct store_ticket *ticket);
 

@@ -67,7 +67,7 @@ def test_http_needs_a_token_beyond_loopback(place):
         call = functools.partial(front.web().call, Host="madkv.example")
         for given in ("", TOKEN, "Bearer ", f"Bearer {TOKEN[:-1]}?", f"Bearer {TOKEN}x", f"Basic  {TOKEN}"):
             call("PUT", "/v1/keys/k", "v", Authorization=given).refused(401, "unauthorized")
-        for path in ("/v1/keys/k", "/v1/keys", "/v1/watch", "/v1/locks/k", "/live/../v1/keys"):
+        for path in ("/v1/keys/k", "/v1/keys", "/v1/watch", "/v1/locks/k", "/metrics", "/live/../v1/keys"):
             call("GET", path).refused(401, "unauthorized")
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}").refused(404, "not_found")
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}", Origin=PAGE).refused(403, "forbidden")
@@ -87,11 +87,16 @@ def test_http_names_what_is_wrong_with_a_request(place):
                 ("GET", "/v1/watch?key=", {}, "1 to 511"), ("PUT", "/v1/keys/k?ttl=5", {}, "ttl_ms"),
                 ("PUT", "/v1/keys/k?ttl_ms=%1b%ff", {}, "'??'"), ("PUT", "/v1/keys/k?ttl_ms=1%00", {}, "whole number"),
                 ("PUT", "/v1/keys/k?lock=a", {}, "both"), ("PUT", "/v1/keys/k?lock=a&token=", {}, "digits"),
-                ("PUT", "/v1/keys/k", {"If_Match": 'W/"1"'}, "one ETag"),
+                ("PUT", "/v1/keys/k", {"If_Match": '"1", "2"'}, "one ETag"),
+                ("PUT", "/v1/keys/k", {"Content_Range": "bytes 0-0/9"}, "Content-Range"),
+                ("GET", "/v1/keys/k?name=k", {}, "expected -"), ("GET", "/v1/keys/-?name=", {}, "0 bytes"),
                 ("PUT", "/v1/keys/k", {"If_Match": ""}, "one ETag"),
                 ("PUT", "/v1/keys/k", {"If_None_Match": '"1"'}, "expected *"),
                 ("PUT", "/v1/keys/k", {"Idempotency_Key": "i" * 256}, "256 bytes"),
                 ("POST", f"/v1/counters/k?by={2 ** 63}", {}, "whole number"),
+                ("PUT", "/v1/locks/k", {}, "neither of id"), ("DELETE", "/v1/leases/k?id=&token=1", {}, "both"),
+                ("PUT", "/v1/locks/k?id=web-3", {}, "5 bytes"), ("PUT", "/v1/locks/k?token=1", {}, "no ttl_ms"),
+                ("PUT", "/v1/locks/k?id=&wait_ms=30001", {}, "30000"), ("DELETE", "/v1/locks/k?token=x", {}, "'x'"),
                 ("POST", "/v1/locks/k?ttl_ms=99", {}, "100")):
             web.call(method, path, **headers).refused(400, "invalid", words)
         for body, words in (
