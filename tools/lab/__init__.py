@@ -15,6 +15,7 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         guests        the examples as a load, each with its invariant
         http_client   a counter, a watch and a lock over madkv-http
         resident      an application that began before an operation, and must work after it
+        follower      its `backup --follow`, which must restore the right pairs
     Faults
         scene         a cluster under load, in which each fault is proved and told
         plans         the named plans of tools/faults/chaos

@@ -4,8 +4,8 @@
         ...     # replace, resize, restart
 
 It is one client of the Python module with writers in threads, a watch and a lock; one madkv-redis; and one madkv-http
-with a writer, a watch and a lock. A new client proves less: it gets today's addresses, and has nothing that could be
-out of date.
+with a writer, a watch and a lock. A backup follows the cluster beside it (follower.py). A new client proves less: it
+gets today's addresses, and has nothing that could be out of date.
 """
 
 import contextlib
@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator
 
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
+from lab.follower import Follower
 from lab.guests import python_module
 from lab.http_client import HttpClient
 from lab.processes import running, wait_listening
@@ -49,6 +50,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         self._seen: dict[str, dict[str, int]] = {"Python": {}, "HTTP": {}}   # by key: the last event since a reset
         self._resets = dict.fromkeys(self._seen, 0)
         self._rewound: set[str] = set()     # keys whose calls may fail, and whose counts may fall
+        self.follower = Follower(manager_addrs, self._client, self._counts)
 
     def start(self) -> None:
         """Returns once all parts have worked."""
@@ -67,6 +69,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
     def stop(self) -> None:
         """Also ends calls that wait for the cluster."""
         self._stopped.set()
+        self.follower.stop()
         self._client.close()
         with contextlib.suppress(OSError):
             self._proxy.shutdown(socket.SHUT_RDWR)
@@ -154,6 +157,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         """Each writer goes on, the watch follows, and the lock was held until now. Returns what was done so far."""
         self.wait_for_writes()
         self._retake_lock(is_lost=False)
+        self.follower.require_restores()
         return (f"a program that ran from the beginning has kept its lock, and made {sum(self._counts.values())} "
                 f"additions, each counted once; its watch had {self._resets['Python']} resets")
 
@@ -167,6 +171,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         self._wait("followed by the resident's writers", lambda: not self._rewound)
         self._wait("reset (the resident's watches)", lambda: all(self._resets[name] > old for name, old in resets))
         self._retake_lock(is_lost=True)
+        self.follower.follow_restored_cluster()
 
 
 @contextlib.contextmanager
@@ -181,7 +186,7 @@ def front_end(program: str, manager_addrs: str, log_path: str) -> Iterator[int]:
 
 
 @contextlib.contextmanager
-def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
+def resident(manager_addrs: str, directory: str, is_followed: bool = True) -> Iterator[Resident]:
     """A Resident at work, which must still work when the block ends. The logs of its front ends are in `directory`."""
     with front_end("madkv-redis", manager_addrs, os.path.join(directory, "resident-proxy.log")) as port, \
             front_end("madkv-http", manager_addrs, os.path.join(directory, "resident-http.log")) as http_port, \
@@ -189,6 +194,8 @@ def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
         program = Resident(manager_addrs, f"resident{port}", connection, f"{local.HOST}:{http_port}")
         try:
             program.start()
+            if is_followed:
+                program.follower.start(os.path.join(directory, f"follows{port}"))
             yield program
             program.require_works()
         finally:

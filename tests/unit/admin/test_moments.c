@@ -46,6 +46,28 @@ TEST(test_times_are_read_as_people_type_them)
     }
 }
 
+TEST(test_capital_m_is_a_month_only_in_the_period_that_is_kept)
+{
+    static const char *const cases[][2] = {
+        {"1M", "31 days"},
+        {"2 M 1m", "62 days 1 minute"},
+        {"1 Month", "31 days"},
+        {"1m", "1 minute"},
+        {"90MIN", "1 hour 30 minutes"},
+        {"36H", "1 day 12 hours"},
+        {"2500MS", "2 seconds 500 ms"},
+    };
+    char text[WHEN_SPAN_BYTES];
+    uint64_t ms = 0;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        ck_assert(when_parse_period(cases[i][0], &ms));
+        ck_assert_str_eq(when_span_text(ms, text), cases[i][1]);
+        ck_assert_int_eq(when_has_capital_m(cases[i][0]), i < 2);
+    }
+    ck_assert(when_parse("1M ago", NOW_MS, &ms) == NULL && ms == NOW_MS - MINUTES(1));
+    ck_assert(!when_has_capital_m("3:04 PM"));
+}
+
 TEST(test_ambiguous_and_impossible_times_are_refused)
 {
     static const char *const cases[][2] = {
@@ -159,4 +181,26 @@ TEST(test_neither_an_outage_nor_a_leap_of_the_clock_ages_moments)
     moments.has_damage = true;
     ck_assert_uint_eq(moments_oldest_needed(&moments, 10000), 4);
     ck_assert_uint_eq(moments_oldest_needed(&moments, 1000000), 0);
+}
+
+TEST(test_broken_log_costs_the_moments_up_to_the_next_full_backup_and_leaves_a_hole)
+{
+    struct moments moments = moments_at((const uint64_t[]){100, 101, 102, 103, 104}, 5);
+    list[1].log_bytes = 50;
+    moments_break_log(&moments, 2, 49);
+    moments_keep_restorable(&moments);
+    ck_assert(moments.count == 3 && list[1].time_ms == 103000);
+    ck_assert_ptr_eq(moments_choose(&moments, 100999).found, &list[0]);
+    ck_assert_ptr_null(moments_choose(&moments, 101000).found);
+    ck_assert_ptr_null(moments_full_for(&moments, &list[1], 4));
+    ck_assert_uint_eq(moments_oldest_needed(&moments, 3000), 1);
+}
+
+TEST(test_prune_counts_only_full_backups_that_lead_to_a_moment)
+{
+    struct moments moments = moments_at((const uint64_t[]){100, 105, 110, 115}, 4);
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 1), 4);
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 2), 1);
+    moments.count = 3;
+    ck_assert_uint_eq(moments_oldest_of_fulls(&moments, 1), 1);
 }

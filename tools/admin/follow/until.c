@@ -18,11 +18,15 @@ const char *until_given;
 uint64_t until_take(const struct admin *admin)
 {
     static uint64_t time_ms; /* "10m ago" means the same for the whole command */
-    const char *expected = until_given == NULL || time_ms != 0
-                               ? NULL
-                               : when_parse(until_given, when_now_ms(), &time_ms);
+    char when[WHEN_BYTES];
+    if (until_given == NULL || time_ms != 0)
+        return time_ms;
+    const char *expected = when_parse(until_given, when_now_ms(), &time_ms);
     if (expected != NULL)
         wire_flags_fail(admin->program, "until", until_given, "%s", expected);
+    if (when_has_capital_m(until_given))
+        wire_warn("--until: M is read as minutes, so the time is %s; for a month, give '31d ago'",
+                  when_text(time_ms, when));
     return time_ms;
 }
 
@@ -261,6 +265,7 @@ static int open_moment(struct moments *moments, uint64_t until_ms, struct archiv
                        struct archive *archive)
 {
     char when[WHEN_BYTES], age[WORDS_BYTES];
+    const uint64_t newest_id = moments->count == 0 ? 0 : moments->list[moments->count - 1].id;
     moments_keep_restorable(moments);
     struct moments_choice choice = moments_choose(moments, until_ms);
     if (until_ms == 0 && moments->count > 0)
@@ -268,6 +273,12 @@ static int open_moment(struct moments *moments, uint64_t until_ms, struct archiv
     if (choice.found == NULL) {
         tell_lack(moments, until_ms, choice);
         return moments->has_damage ? WIRE_EXIT_STORAGE : WIRE_EXIT_FAILED;
+    }
+    if (until_ms == 0 && choice.found->id != newest_id && choice.found->hole_ms != 0 &&
+        moments->has_damage) {
+        wire_say("the newest moments are lost; --until '%s' takes the last one before them",
+                 when_text(choice.found->until_ms, when));
+        return WIRE_EXIT_STORAGE;
     }
     const uint64_t moment_ms =
         until_ms != 0 && until_ms < choice.found->until_ms ? until_ms : choice.found->until_ms;
