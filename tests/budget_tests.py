@@ -22,8 +22,9 @@ SMALL = """[one]
 
 # Tests of promises that the newest release's CI lacks, by the beginning of their names. A release empties this set.
 MUST_STAY = {
-    "tests/cluster/power_tests.py",
-    "tests/cluster/power_tool_tests.py",
+    "tests/cluster/follower_tests.py",
+    "tests/cluster/madkv_http/network_tests.py::test_http_holders_never_overlap",
+    "tests/cluster/power_",
     "tests/mutants/flush_tests.py",
     "tests/unit/meson_tests.py::test_release_build[scene-",
     "tests/cluster/backup_tests.py::test_salvage_saves_what_one_of_three_replicas_has",
