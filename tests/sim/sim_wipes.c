@@ -72,6 +72,7 @@ static void doom_chain(struct sim *sim, struct sim_cluster_group *group)
     }
     if (whole == 0)
         return; /* there is no chain yet */
+    group->applied_at_doom = group->agreement.applied;
     group->doomed = true;
     sim->happenings->doomed_groups++;
     for (int i = 0; i < group->replica_count; i++) {
@@ -117,14 +118,22 @@ void sim_wipe_too_many(struct sim *sim, struct sim_cluster_group *group)
 }
 
 /* The managers may remove a chain's other members just as one loses its disk. */
+/* A member that had just joined may get the last slots from messages that were under way when the others lost their disks. */
+static bool has_saved_chain(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    return sim_chain_is_whole_member(sim, node) && !node->doomed && node->dir.durable_chosen >= group->applied_at_doom;
+}
+
 bool sim_group_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    bool has_whole = group->chain.count == 0;
+    bool has_whole = group->chain.count == 0, is_doomed = group->doomed;
     for (int i = 0; i < group->replica_count; i++) {
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         has_whole |= sim_chain_is_whole_member(sim, node) && !node->dir.base_damaged;
+        is_doomed &= !has_saved_chain(sim, node);
     }
-    return group->stage != WIRE_STAGE_ABSENT && (group->doomed || !has_whole);
+    return group->stage != WIRE_STAGE_ABSENT && (is_doomed || !has_whole);
 }
 
 void sim_wipe_check_stopped(struct sim *sim, const struct sim_cluster_group *group)
