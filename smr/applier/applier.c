@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "wire/log/feature.h"
+
 #define TAKEN_PATIENCE (1 * WIRE_SECOND) /* then the API is taken to have said it, and the edge to have refused it */
 
 /* What holds before and after every step. */
@@ -43,8 +45,9 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
     } else if (message->type == WIRE_MESSAGE_TAKEN) {
         applier_make_room(self, message->taken.given, out);
     } else if (message->type == WIRE_MESSAGE_PING) {
-        smr_steps_answer(&self->steps, &self->self, message, out)->pong.commit =
-            applier_holds_writes_back(self) ? (uint64_t)applier_checkpoint_time(self, now) : 0;
+        struct wire_pong_body *pong = &smr_steps_answer(&self->steps, &self->self, message, out)->pong;
+        pong->commit = applier_holds_writes_back(self) ? (uint64_t)applier_checkpoint_time(self, now) : 0;
+        pong->pingable = (self->features & ~(uint64_t)WIRE_FEATURES_FORMAT_8) != 0;
     } else {
         assert(message->type == WIRE_MESSAGE_READ_AT);
         applier_receive_read(self, message, out);

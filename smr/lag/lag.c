@@ -143,6 +143,8 @@ static void receive_from_sibling(struct smr_lag *self, wire_time now, const stru
     bool is_long = wait_of(m->pong.commit) >= CHECKPOINT_QUICK;
     if (m->sender.role == WIRE_ROLE_APPLIER && self->leads)
         smr_waits_add(&self->checkpoints, now, is_long ? wait_of(m->pong.commit) : 0);
+    if (m->sender.role == WIRE_ROLE_APPLIER)
+        self->all_know_ping |= m->pong.pingable != 0;
     if (m->sender.role != WIRE_ROLE_ACCEPTOR)
         return;
     self->pingable = (unsigned)m->pong.pingable;
@@ -339,11 +341,11 @@ static void ping_siblings(struct smr_lag *self, wire_time now, bool is_round, st
     }
 }
 
-/* The own acceptor says which peers know PING, but it may be stuck before it has named any. */
+/* The own acceptor says which peers know PING, but it may be stuck before it has named all. */
 static unsigned pingable_bits(const struct smr_lag *self, wire_time now, uint8_t voters)
 {
     bool is_stuck = smr_lag_commit_outstanding(self, now) >= SMR_WAITS_SLICE;
-    if (self->pingable == 0 && is_stuck && self->all_know_ping)
+    if (is_stuck && self->all_know_ping)
         return ((1U << voters) - 1) & ~(1U << self->self->replica);
     return self->pingable;
 }

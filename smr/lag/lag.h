@@ -68,8 +68,8 @@ struct smr_lag {
     wire_time round_at;                    /* peers get theirs, and the replica is judged */
     wire_time owed_since[WIRE_ROLE_COUNT]; /* a sibling has not answered since then; 0: it has */
     unsigned pingable;                     /* bit per peer whose program knows PING */
-    bool all_know_ping;                    /* no older program speaks the group's protocol */
-    wire_time allowance;                   /* part of a round trip that is not the link's fault */
+    bool all_know_ping;  /* the group's protocol or features rule out an older program */
+    wire_time allowance; /* part of a round trip that is not the link's fault */
 
     wire_time own_until[SMR_LAG_NONE];   /* by reason: this replica has it until then ... */
     wire_time group_until[SMR_LAG_NONE]; /* ... and this one or a peer */

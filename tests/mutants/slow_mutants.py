@@ -42,4 +42,8 @@ SLOW_MUTANTS = [
      UNIT),
     ("slow: member leaves less than a majority", EPOCH, " && others >= smr_quorum(self->replica_count)", "", UNIT),
     ("slow: member returns while slow", EPOCH, "near && !self->gives_way", "near", "chains"),
+    ("stuck replica pings only the peers that its acceptor has named", "smr/lag/lag.c",
+     "if (is_stuck && self->all_know_ping)", "if (self->pingable == 0 && is_stuck && self->all_know_ping)", "unit-smr"),
+    ("stuck replica pings programs that do not know pings", "smr/applier/applier.c",
+     "self->features & ~(uint64_t)WIRE_FEATURES_FORMAT_8", "self->features", "unit-smr"),
 ]

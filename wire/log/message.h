@@ -522,8 +522,8 @@ struct wire_client {
 #define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
 /* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
  * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From the own
- * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From the own API, commit: 1
- * while it is overloaded. From a peer: what its proposer said last;
+ * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0; and pingable: 1 if the group
+ * uses a feature that only programs with PING have. From the own API, commit: 1 while it is overloaded. From a peer: what its proposer said last;
  * and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
 /* To the own proposer: the group is not idle. reason: enum smr_lag_reason. */

@@ -526,6 +526,18 @@ TEST(test_batch_that_uses_an_unknown_feature_is_malformed)
     buf_unref(&unknown);
 }
 
+TEST_LOOP(test_applier_says_whether_its_features_rule_out_programs_without_pings, 0, 2)
+{
+    struct smr_config config = stand_config(3);
+    struct stand *stand =
+        stand_new(&config, smr_applier_new(&config, counting_machine_new()), (struct smr_log){0});
+    stand_feed(stand, FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 1},
+                           .payload = batch_with_use(_i == 0 ? RELEASED : NEW)));
+    stand_feed(stand, FROM(PROPOSER, 0, PING, .ping = {.at = (uint64_t)stand->now}));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PONG)->pong.pingable, (unsigned)_i);
+    stand_free(stand);
+}
+
 TEST(test_applier_tells_what_is_in_use_and_its_digest_has_it)
 {
     struct smr_config config = stand_config(3);

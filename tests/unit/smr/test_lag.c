@@ -23,7 +23,9 @@ static struct {
     wire_time trip;       /* the round trip to each peer */
     struct wire_pong_body peers[REPLICAS]; /* what each says of itself */
     unsigned silent;                       /* bit per peer that answers nothing */
-    struct wire_chain chain;               /* the managers' view */
+    unsigned unknown;        /* bit per peer whose program the acceptor does not know */
+    bool uses_new_feature;   /* the group uses one that programs without PING lack */
+    struct wire_chain chain; /* the managers' view */
 } world;
 
 /* What the role has sent last. */
@@ -46,7 +48,8 @@ static struct wire_message pong_to(const struct smr_effect *ping)
     m.pong.at = ping->message.ping.at - (ping->to_replica == 0 ? 0 : (uint64_t)world.trip);
     if (ping->to_replica == 0)
         m.pong.commit = (uint64_t)(ping->to == WIRE_ROLE_APPLIER ? world.checkpoint : world.commit);
-    m.pong.pingable = (1U << REPLICAS) - 2;
+    m.pong.pingable = ping->to == WIRE_ROLE_APPLIER ? world.uses_new_feature
+                                                    : ((1U << REPLICAS) - 2) & ~world.unknown;
     return m;
 }
 
@@ -156,8 +159,8 @@ static struct smr_config config_of(enum smr_reads reads)
     config.reads = reads;
     config.timing.ping = smr_timing_default().ping;
     world.commit = QUICK;
-    world.is_stuck = world.lacks_calls = false;
-    world.checkpoint = world.trip = world.silent = 0;
+    world.is_stuck = world.lacks_calls = world.uses_new_feature = false;
+    world.checkpoint = world.trip = world.silent = world.unknown = 0;
     for (size_t i = 0; i < REPLICAS; i++)
         world.peers[i] = (struct wire_pong_body){.disk = QUICK};
     memset(&sent, 0, sizeof sent);
@@ -229,6 +232,17 @@ TEST(test_quepaxa_replica_whose_disk_is_stuck_from_its_start_finds_itself_slow)
     stand_free(stand);
     follow(&config);
     ck_assert_int_lt(live_until_slow_is(true), 3 * WIRE_SECOND);
+}
+
+/* Its acceptor has never heard of replica 2, which may run an old program unless the features rule that out. */
+TEST_LOOP(test_replica_with_a_stuck_disk_compares_itself_with_a_peer_that_has_started_since, 0, 2)
+{
+    world.unknown = 1U << 2;
+    world.uses_new_feature = _i == 1;
+    live(EVIDENCE);
+    world.is_stuck = true;
+    live(3 * WIRE_SECOND);
+    ck_assert(is_slow() == world.uses_new_feature);
 }
 
 TEST(test_long_checkpoints_neither_make_a_follower_slow_nor_excuse_its_disk)
