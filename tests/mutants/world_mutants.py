@@ -71,7 +71,7 @@ WORLD_MUTANTS = [
     mutant("begun snapshot is looked for among all dead peers", "unit-smr",
            ("smr/snapshot/fetch.c", "searched = now - self->alone_since", "searched = 0 * now")),
     mutant("each dead peer costs a fetch one timeout", "unit-smr",
-           ("smr/snapshot/fetch.c", "self->without |= ~self->offers;", "self->offers = 0;")),
+           ("smr/snapshot/fetch.c", "self->without |= ~living_offers(self);", "self->offers = 0;")),
     mutant("new disk fetches refused snapshots for ever", "unit-joiner",
            ("server/joiner/guest.c", "refused >= self->fetch.replica_count", "refused == UINT64_MAX")),
     mutant("replacement gets the address of a retiring server", "unit-manager",
