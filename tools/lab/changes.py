@@ -37,7 +37,7 @@ class Replicate:
 class Replace:
     """A machine dies for good, and another one takes its place. Machine i has replica i of each group."""
     machine: int
-    next_machine: int   # of the next Replace
+    next_machines: tuple[int, ...]   # the next Replace takes one of these, whichever number of replicas it meets
     reuses: bool        # the new machine gets addresses that other nodes had before, if there are any
 
     def __str__(self) -> str:
@@ -98,7 +98,8 @@ class Planner:
         """Each machine in turn. If fewer replicas have removed it, the last one stands in."""
         machine = min(self._machine, self._replicas - 1)
         self._machine = (machine + 1) % self._replicas
-        return Replace(machine, self._machine, reuses=self._random.random() < 0.7)
+        next_machines = tuple(min(self._machine, count - 1) for count in (self._replicas, self._other_replicas))
+        return Replace(machine, next_machines, reuses=self._random.random() < 0.7)
 
     def _restore(self) -> Change:
         partitions = self._random.randint(1, 2)

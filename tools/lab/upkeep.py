@@ -84,14 +84,14 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self._is_calm = is_calm
         self._past = Past()
         self._used_ports: list[list[int]] = []   # of replaced nodes
-        self._doomed = "m.0"                     # the manager of the machine that is replaced next
+        self._doomed = {"m.0"}                   # the managers of the machines that may be replaced next
 
     @property
     def lasting_managers(self) -> str:
         """The list for a program that starts now. It has no address that the second cluster may take soon: a new
         client belongs to the first cluster that answers."""
         topology = self.cluster.topology
-        return ",".join(topology.address(name) for name in topology.group("m") if name != self._doomed)
+        return ",".join(topology.address(name) for name in topology.group("m") if name not in self._doomed)
 
     def carry_out(self, change: Change) -> Steps[None]:
         """To its end."""
@@ -218,7 +218,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         for name in freed:
             yield from self._admin("replace", "--wait", name, f"{topology.address(name)},{topology.p2p_address(name)}")
         self.new.clear()
-        self._doomed = f"m.{change.next_machine}"
+        self._doomed = {f"m.{machine}" for machine in change.next_machines}
 
     # -- restores
 

@@ -98,6 +98,13 @@ class ChangesTest(unittest.TestCase):
             self.assertEqual([change.machine for change in replaced[:3]], [0, 1, 2])
             self.assertTrue(any(change.reuses for change in replaced))
 
+    def test_each_replacement_names_the_machine_of_the_next(self):
+        """New clients are kept from its manager's address, where another cluster is about to answer."""
+        for seed in range(SEEDS):
+            replaced = [change for change in changes_of(seed) if isinstance(change, changes.Replace)]
+            for earlier, later in zip(replaced, replaced[1:]):
+                self.assertIn(later.machine, earlier.next_machines)
+
     def test_partitions_return_in_every_way_and_only_onto_directories_that_fit(self):
         ways = set()   # (left running, on old directories)
         for seed in range(SEEDS):
