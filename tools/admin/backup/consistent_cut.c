@@ -401,7 +401,8 @@ static int take(struct taking *self, const struct admin *admin)
         int status = fetch(self, &again);
         if (!again || self->has_moved)
             return status;
-        wire_say("a replica lost the state that it was to give; beginning again");
+        wire_say("a replica no longer holds this backup's snapshot, as after another backup or a "
+                 "restart; beginning again");
     }
     wire_say("no state of one moment after %d tries", TRIES);
     return WIRE_EXIT_FAILED;

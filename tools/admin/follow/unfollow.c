@@ -20,7 +20,9 @@ static int run(const struct admin *admin, int count, char **arguments)
             sent.asked - sent.answered, sent.asked);
         return WIRE_EXIT_FAILED;
     }
-    PROGRESS_TELL(admin, "done", "The servers wait for no backup.");
+    PROGRESS_TELL(admin, "done",
+                  "The servers have forgotten all followers. One that still runs goes on, and "
+                  "shows up again.");
     return WIRE_EXIT_OK;
 }
 
