@@ -15,6 +15,7 @@ import releases
 from access_tests import cluster_with_copy, order
 from backup_tests import admin
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_STORAGE, run
+from home_tests import found_anew
 from keys_tests import make_keys
 from moment_tests import Follower, flip, now_ms, stamp, state_at
 from refusal_tests import mounted
@@ -54,6 +55,18 @@ def test_cluster_that_has_grown_gets_a_full_backup(place):
         with Follower(place, cluster) as follower:
             follower.stop()
     require(newest_pairs(follower.path) == pairs, "other pairs")
+
+
+def test_follower_waits_for_a_check_of_its_empty_directory(place):
+    path, log = place.path("follows"), place.path("said")
+    os.mkdir(path)
+    lock = os.open(path, os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_SH)
+    with place.cluster(1, 1, 1) as cluster, open(log, "wb") as out, \
+            running(cluster.command("madkv-admin", "backup", "--follow", path), stderr=out):
+        wait_until("waiting", lambda: "waiting for another" in read(log))
+        os.close(lock)
+        wait_until("following", lambda: "following cluster" in read(log))
 
 
 def test_month_is_kept_and_until_says_how_it_reads_one(place):
@@ -157,6 +170,130 @@ def test_cluster_amid_a_restore_gets_no_moment(place):
         follower.catch_up()
 
 
+def replace_by_copy(name):
+    os.rename(shutil.copy2(name, os.path.dirname(name) + ".copy"), name)
+
+
+@pytest.mark.parametrize("harm", ["cut", "replaced"])
+@pytest.mark.parametrize("kind", ["log", "moments"])
+def test_follower_notices_that_an_open_file_was_cut_or_replaced(place, kind, harm):
+    """It goes on writing before it next compares the sizes."""
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        with at_work(lambda: team.incr("count"), 0.02):
+            name = follower.catch_up().files(kind)[-1]
+            if harm == "cut":
+                os.truncate(name, 0)
+            else:
+                replace_by_copy(name)
+            wait_for_problems(cluster, "lacks_files")
+        count = team.incr("count")
+        follower.catch_up().stop()
+    require(newest_pairs(follower.path) == {"count": str(count)} and f"'{name}' " in follower.said(), follower.said())
+
+
+def test_follower_ends_when_another_cluster_has_replaced_its_own(place):
+    with place.cluster(1, 1, 1) as cluster, Follower(place, cluster) as follower:
+        found_anew(cluster)
+        wait_until("ended", lambda: follower.process.poll() is not None)
+        require(follower.process.returncode == EXIT_IDENTITY and "aside" in follower.said(), follower.said())
+    require(times_in(follower.path), "the moments are lost")
+
+
+# -- pruning and `check` after damage
+
+def make_runs(follower, team, count):
+    """Leaves so many numbers, each with a full backup and a run of its own, and the follower stopped."""
+    for number in range(1, count + 1):
+        if number > 1:
+            os.remove(f"{follower.path}/follow")   # so a new full backup begins
+            follower.start()
+        team.put("a", f"value-{number}")
+        follower.catch_up().stop()
+    require(len(follower.files("full")) == count, follower.said())
+
+
+@pytest.mark.parametrize("damaged", ["full/partition-0000", "log"])
+def test_prune_keeps_an_older_full_backup_if_the_newest_is_damaged(place, damaged):
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        make_runs(follower, team, 3)
+    flip(f"{follower.path}/00000003-{damaged}", 20)
+    done = run("madkv-admin", ["prune", follower.path, "--keep", "1"])
+    require("00000001-full" in done.succeeded() and f"00000003-{damaged}" in done.stderr, done.stderr)
+    require(state_at(follower.path, follower.times()[-1][1])[1] == {"a": ("value-2",)}, "the sound backup is lost")
+
+
+def test_follower_prunes_nothing_on_the_word_of_a_damaged_full_backup(place):
+    """No later full backup can be made."""
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        make_runs(follower, team, 2)
+        follower.start()
+        wait_until("a second later", lambda: (last := follower.times()[-1])[1] - last[0] > 1000)
+        follower.stop()
+        flip(f"{follower.path}/00000002-full/partition-0000", 20)
+        block_fulls(follower)
+        admin(cluster.manager_addrs, "unfollow")   # each run had another id
+        with running([*follower.command, "--keep_for", "1s"]):
+            wait_for_problems(cluster, "full_backup_fails", "lacks_files")
+    require(state_at(follower.path, follower.times()[0][1])[1] == {"a": ("value-1",)}, "the sound backup is lost")
+
+
+@pytest.mark.parametrize("lost", ["log", "moments", "full"])
+def test_lost_file_costs_no_other_one_and_check_names_it(place, lost):
+    name = f"00000001-{lost}"
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        make_runs(follower, team, 2)
+        first_ms = follower.times()[0][1]
+        os.rename(f"{follower.path}/{name}", place.path(name))
+        follower.start().stop()
+    require(f"{name} is missing" in run("madkv-admin", ["check", follower.path]).succeeded(), "check is silent")
+    answer = json.loads(run("madkv-admin", ["--json", "check", follower.path]).succeeded())
+    require(answer["missing_files"] == [name] and (lost == "moments" or answer["lost_times"]), f"check says {answer}")
+    os.rename(place.path(name), f"{follower.path}/{name}")
+    require(state_at(follower.path, first_ms)[1] == {"a": ("value-1",)}, follower.said())
+    answer = json.loads(run("madkv-admin", ["--json", "check", follower.path]).succeeded())
+    require(not answer["missing_files"] and not answer["lost_times"], f"check says {answer}")
+
+
+def test_log_whose_list_is_lost_is_not_overwritten(place):
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        follower.stop()
+        team.put("a", "second")
+        follower.start().stop()
+        name, second_ms = follower.files("moments")[-1], follower.times()[-1][1]
+        os.rename(name, place.path("list"))
+        follower.start().stop()
+    os.rename(place.path("list"), name)
+    require(times_in(follower.path) and state_at(follower.path, second_ms)[1] == {"a": ("second",)}, follower.said())
+
+
+def test_full_backup_whose_run_has_no_moment_is_removed(place):
+    """The follower seems to have died before its first moment."""
+    with place.cluster(1, 1, 1) as cluster, Follower(place, cluster) as follower:
+        follower.stop(signal.SIGKILL)
+        os.truncate(follower.files("moments")[0], 0)
+        follower.start()
+        wait_until("removed", lambda: "00000001-full', which leads to no moment" in follower.said())
+
+
+def test_losses_that_no_copy_explains_are_damage_and_no_moment_has_a_reason(place):
+    with place.cluster(1, 1, 1) as cluster, team_of(cluster) as team, Follower(place, cluster) as follower:
+        make_runs(follower, team, 3)
+
+    def without(names):
+        copy = place.path("copy")
+        shutil.rmtree(copy, ignore_errors=True)
+        execute(["sh", "-c", f'cp -a "$0" "$1" && rm "$1"/{names}', follower.path, copy]).succeeded()
+        return copy
+    for kind in ("log", "moments"):
+        done = run("madkv-admin", ["check", without(f"0000000[12]-{kind}")])
+        require(done.status == EXIT_STORAGE and f"00000002-{kind}' is missing" in done.stderr, done.stderr)
+    done = run("madkv-admin", ["dump", "--backup", without("00000003-moments")])
+    require(done.status == EXIT_STORAGE and "newest moments are lost" in done.stderr, done.stderr)
+    for command in (["check"], ["dump", "--backup"]):
+        done = run("madkv-admin", [*command, without("*-full/*")])
+        require(done.status == EXIT_FAILED and "has no sound full backup" in done.stderr, done.stderr)
+
+
 # -- copies
 
 def command_in_manual(program):
@@ -191,6 +328,17 @@ def test_manuals_copies_of_a_running_follower_restore(place, program):
     state_at(offsite, first_ms)
     run("madkv-admin", ["prune", offsite, "--keep", "1"]).succeeded()
     require(times_in(offsite)[0][0] > first_ms and len(glob.glob(f"{offsite}/*-full")) <= 2, "the copy is not pruned")
+
+
+@pytest.mark.parametrize("program", ["rsync", "rclone"])
+def test_manuals_copies_keep_a_log_that_was_cut_since(place, program):
+    offsite, follows = place.path("offsite"), place.path("follows")
+    os.mkdir(follows)
+    for text in ("whole log", "cut"):
+        write(f"{follows}/00000001-log", text)
+        execute(["sh", "-c", command_in_manual(program)], env={"follows": follows, "offsite": offsite}).succeeded()
+    kept = [read(name) for name in glob.glob(f"{offsite}*/**/00000001-log", recursive=True)]
+    require(sorted(kept) == ["cut", "whole log"], f"the copy has {kept}")
 
 
 def test_copy_whose_list_is_ahead_of_its_log_restores_and_goes_on(place):
@@ -275,6 +423,7 @@ def test_follower_frees_its_full_disk_only_within_the_period_that_it_keeps(place
         fill(follower.path)
         team.put("a", "y" * 10_000)
         require(follower.process.wait() == EXIT_STORAGE and len(follower.files("full")) == 2, follower.said())
+        require("a shorter --keep_for" in follower.said(), follower.said())
         fill(follower.path)
         follower.command += ["--keep_for", "2s"]
         follower.start().stop(signal.SIGKILL)

@@ -33,6 +33,14 @@ TEST(test_copy_may_lack_files_only_before_a_full_backup_that_it_has_whole)
     ck_assert(!items[0].may_lack);
 }
 
+TEST(test_copy_may_have_only_one_full_backup_without_its_log_or_list)
+{
+    listing_of("1W-W 2--W 3WWW");
+    ck_assert(items[0].may_lack && items[1].may_lack);
+    listing_of("1W-W 2--W 3WW- 4WWW");
+    ck_assert(!items[0].may_lack && items[1].may_lack && !items[2].may_lack);
+}
+
 TEST(test_series_of_a_repeated_copy_may_end_with_open_files)
 {
     listing_of("1WOO 2WOW 4-W- 5WOW 6WWW 8WOW");

@@ -193,7 +193,7 @@ TEST(test_broken_log_costs_the_moments_up_to_the_next_full_backup_and_leaves_a_h
     ck_assert_ptr_eq(moments_choose(&moments, 100999).found, &list[0]);
     ck_assert_ptr_null(moments_choose(&moments, 101000).found);
     ck_assert_ptr_null(moments_full_for(&moments, &list[1], 4));
-    ck_assert_uint_eq(moments_oldest_needed(&moments, 3000), 1);
+    ck_assert_uint_eq(moments_oldest_needed(&moments, 3000), 0);
 }
 
 TEST(test_prune_counts_only_full_backups_that_lead_to_a_moment)

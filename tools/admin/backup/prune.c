@@ -3,6 +3,7 @@
 
 #include "tools/admin/admin.h"
 #include "tools/admin/backup/backup_dir.h"
+#include "tools/admin/follow/proof.h"
 #include "tools/admin/follow/tape.h"
 #include "wire/base/error.h"
 #include "wire/cli/json.h"
@@ -25,6 +26,23 @@ static void tell(const char *path, enum backup_dir_fate fate)
         printf("removed %s\n", path);
 }
 
+/* Returns the number of the oldest files that stay. A damaged full backup does not count. */
+static uint64_t find_needed(struct moments *moments)
+{
+    struct proofs proofs = {0};
+    uint64_t needed;
+    for (;;) {
+        proofs_apply(&proofs, moments);
+        moments_keep_restorable(moments);
+        needed = moments_oldest_of_fulls(moments, kept);
+        if (needed == proofs.proven || !listing_has_before(&moments->listing, needed))
+            break;
+        proofs_make(&proofs, moments, needed);
+    }
+    proofs_free(&proofs);
+    return needed;
+}
+
 /* Each full backup stays or goes with its logs and moments. */
 static int prune_moments(const char *path)
 {
@@ -34,8 +52,7 @@ static int prune_moments(const char *path)
     if (status == WIRE_EXIT_OK)
         status = moments_read(&moments, path);
     if (status == WIRE_EXIT_OK) {
-        moments_keep_restorable(&moments);
-        const uint64_t needed = moments_oldest_of_fulls(&moments, kept);
+        const uint64_t needed = find_needed(&moments);
         status =
             tape_remove_before(&tape, &moments, needed).has_failed ? WIRE_EXIT_STORAGE : status;
         for (size_t i = 0; i < moments.full_count && status == WIRE_EXIT_OK; i++) {

@@ -143,6 +143,14 @@ static void watch_source(struct feed *self, wire_time now, wire_slot next)
         change_source(self, now, next);
 }
 
+bool feed_is_heard(const struct feed *self)
+{
+    bool is_heard = false;
+    for (wire_replica i = 0; i < self->count; i++)
+        is_heard |= is_up(&self->replicas[i], client_clock());
+    return is_heard;
+}
+
 bool feed_has_gap(const struct feed *self)
 {
     wire_replica lacking = 0;

@@ -43,6 +43,8 @@ void feed_close(struct feed *self);
 int feed_work(struct feed *self, struct tape *tape, struct feed_health health);
 /* Takes another source if that replica is the present one, since a leader has other work. */
 void feed_spare(struct feed *self, wire_replica leader);
+/* Returns true if a replica has answered within the last seconds. */
+bool feed_is_heard(const struct feed *self);
 /* Returns true if no replica will send the next slot. */
 bool feed_has_gap(const struct feed *self);
 

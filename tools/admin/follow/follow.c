@@ -4,12 +4,14 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "client/net/ask.h"
 #include "tools/admin/backup/backup_dir.h"
 #include "tools/admin/backup/consistent_cut.h"
 #include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/follow/feed.h"
 #include "tools/admin/follow/full.h"
 #include "tools/admin/follow/mark.h"
+#include "tools/admin/follow/proof.h"
 #include "tools/admin/follow/when.h"
 #include "tools/admin/keys_log.h"
 #include "tools/admin/survey.h"
@@ -22,6 +24,7 @@
 #define FULL_AGAIN_MAX (600 * WIRE_SECOND) /* after one failure or gap after another */
 #define PRUNE_EVERY (WIRE_SECOND * 3600)
 #define PRUNE_AGAIN (60 * WIRE_SECOND)       /* after a failure */
+#define PROOF_HOLDS (WIRE_SECOND * 3600)     /* a pruning that fails does not read all again */
 #define LIST_EVERY_MAX (10 * WIRE_SECOND)    /* to notice that files have gone */
 #define REPORT_LOSS_FOR (WIRE_SECOND * 3600) /* even if the other files show no gap */
 #define NO_FULL UINT64_MAX
@@ -40,12 +43,13 @@ struct follower {
     struct feed feeds[WIRE_PARTITION_COUNT_MAX];
     bool is_running; /* the tape has open files, and a position for each partition */
 
-    struct mark mark;     /* the newest moment */
-    bool is_pending;      /* it waits for its slots */
-    bool may_extend;      /* it is on the tape, and no full backup is newer */
-    wire_time mark_at;    /* the next one is due */
-    wire_time failing_at; /* since then none has succeeded; 0: the last one has */
-    char complaint[256];  /* why, as it was said last */
+    struct mark mark;      /* the newest moment */
+    bool is_pending;       /* it waits for its slots */
+    bool may_extend;       /* it is on the tape, and no full backup is newer */
+    wire_time mark_at;     /* the next one is due */
+    wire_time failing_at;  /* since then none has succeeded; 0: the last one has */
+    wire_time stranger_at; /* since then only another cluster has answered; 0: it has not */
+    char complaint[256];   /* why, as it was said last */
 
     struct moment newest; /* that can be restored; id 0: none */
     wire_time newest_at;  /* its end by client_clock; without one, the directory's beginning */
@@ -56,6 +60,9 @@ struct follower {
     wire_time full_at;    /* the next one is due */
     wire_time full_again; /* the wait after the next failure or gap */
     wire_time look_at, sync_at, prune_at;
+
+    struct proofs proofs; /* of the files that pruning leaves */
+    wire_time proven_at;  /* when the last one ended */
 
     struct listing files;   /* of the directory, at the last look */
     uint64_t listed_number; /* the tape's number then */
@@ -298,6 +305,18 @@ static int keep_clients(const struct follower *self)
     return status;
 }
 
+/* Returns true if for a while another cluster has answered at the managers' addresses, and no server
+ * of its own has. A wrong address alone must not end a follower that still receives changes. */
+static bool is_cluster_replaced(struct follower *self, bool has_shape)
+{
+    bool is_alone = !has_shape && client_ask_stranger() != NULL;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
+        is_alone &= !feed_is_heard(&self->feeds[i]);
+    if (!is_alone || self->stranger_at == 0)
+        self->stranger_at = is_alone ? client_clock() : 0;
+    return is_alone && client_clock() - self->stranger_at >= COMPLAIN_AFTER;
+}
+
 /* Learns the shape, and marks the present if that is due. */
 static int look(struct follower *self)
 {
@@ -307,6 +326,10 @@ static int look(struct follower *self)
     if (now < self->look_at && !is_due)
         return WIRE_EXIT_OK;
     const char *problem = mark_learn_shape(self->admin, &self->shape);
+    if (is_cluster_replaced(self, problem == NULL)) {
+        wire_say("%s: move '%s' aside, or give another directory", problem, self->tape.path);
+        return WIRE_EXIT_IDENTITY;
+    }
     self->look_at = client_clock() + LOOK_EVERY * (problem == NULL ? 1 : 4);
     if (problem != NULL)
         note_failure(self, problem);
@@ -349,6 +372,7 @@ static void end_full(struct follower *self)
 {
     struct moments moments;
     moments_read(&moments, self->tape.path);
+    proofs_apply(&self->proofs, &moments);
     self->is_full_failing = moments.full_count == 0 ||
                             moments.fulls[moments.full_count - 1].number != self->full_number;
     self->prune_at = 0; /* a failed one may need the room */
@@ -404,6 +428,24 @@ static void note_newest(struct follower *self, const struct moments *restorable)
     self->newest_at = client_clock() - (wire_time)when_age_ms(since_ms) * WIRE_MS;
 }
 
+/* Removes files only before a full backup with a recent proof. If --keep_for allows more, it starts
+ * the next proof, at whose end the follower prunes again. */
+static struct tape_pruned prune(struct follower *self, const struct moments *moments)
+{
+    const uint64_t needed = moments_oldest_needed(moments, self->flags->keep_ms);
+    uint64_t proven = 0;
+    for (size_t i = 0; i < moments->full_count && moments->fulls[i].number <= needed; i++) {
+        if (moments->fulls[i].number == self->proofs.proven &&
+            client_clock() - self->proven_at < PROOF_HOLDS)
+            proven = self->proofs.proven;
+    }
+    struct tape_pruned pruned = tape_prune(&self->tape, moments, proven);
+    if (proven < needed && self->proofs.process == 0 && !pruned.has_failed &&
+        listing_has_before(&moments->listing, needed))
+        pruned.has_failed = !proofs_start(&self->proofs, moments, needed);
+    return pruned;
+}
+
 /* Finds out what the directory can restore, and prunes it unless a full backup is under way. Returns
  * true if that has removed something. */
 static bool read_directory(struct follower *self)
@@ -412,6 +454,7 @@ static bool read_directory(struct follower *self)
     const bool is_read = moments_read(&moments, self->tape.path) == WIRE_EXIT_OK;
     const bool had_full = self->full_slot != NO_FULL;
     struct tape_pruned pruned = {.has_failed = !is_read};
+    proofs_apply(&self->proofs, &moments);
     if (note_fulls(self, &moments) == 0 && had_full) {
         wire_warn("no full backup leads to the next moments, so a new one begins");
         self->full_at = 0;
@@ -422,7 +465,7 @@ static bool read_directory(struct follower *self)
     self->has_damage = moments.has_damage;
     if (self->full == 0) {
         if (is_read)
-            pruned = tape_prune(&self->tape, &moments, self->flags->keep_ms);
+            pruned = prune(self, &moments);
         self->is_pruning_failing = pruned.has_failed;
         self->prune_at =
             client_clock() +
@@ -435,6 +478,46 @@ static bool read_directory(struct follower *self)
     }
     moments_free(&moments);
     return pruned.has_removed;
+}
+
+static void note_proof(struct follower *self)
+{
+    self->proven_at = client_clock();
+    self->prune_at = 0;
+}
+
+/* Prunes, and waits for the proofs. Returns true if that has removed something. */
+static bool free_disk(struct follower *self)
+{
+    bool has_removed = read_directory(self);
+    while (!has_removed && self->proofs.process != 0 && !is_stopped) {
+        poll(NULL, 0, TICK_MS);
+        if (proofs_have_ended(&self->proofs)) {
+            note_proof(self);
+            has_removed = read_directory(self);
+        }
+    }
+    return has_removed;
+}
+
+/* Returns true, and ends the run, if another program has removed, replaced or cut an open file. The
+ * size of a cut log no longer shows how much of it is sound. */
+static bool find_tampering(struct follower *self)
+{
+    const struct piece *pieces[] = {&self->tape.log, &self->tape.list};
+    for (size_t i = 0; i < sizeof pieces / sizeof pieces[0] && self->is_running; i++) {
+        const enum piece_fate fate = piece_find_fate(pieces[i]);
+        if (fate == PIECE_INTACT)
+            continue;
+        wire_warn("'%s' %s; `madkv-admin check` lists the times that are left", pieces[i]->path,
+                  fate == PIECE_RESIZED ? "was cut or extended" : "has gone or was replaced");
+        if (fate == PIECE_RESIZED && pieces[i] == &self->tape.log)
+            proofs_add_flaw(&self->proofs, (struct proof_flaw){self->tape.number, LISTING_LOG, 0});
+        self->loss_until = client_clock() + REPORT_LOSS_FOR;
+        end_run(self);
+        return true;
+    }
+    return false;
 }
 
 /* Returns true if a file has gone or shrunk since the last look. The run cannot go on in such a
@@ -469,12 +552,15 @@ static int tend_directory(struct follower *self)
 {
     if (full_has_ended(&self->full))
         end_full(self);
-    const bool may_prune = self->full == 0 && client_clock() >= self->prune_at;
-    if (may_prune || client_clock() >= self->list_at || self->listed_number != self->tape.number) {
+    if (proofs_have_ended(&self->proofs))
+        note_proof(self);
+    const bool must_read =
+        find_tampering(self) || (self->full == 0 && client_clock() >= self->prune_at);
+    if (must_read || client_clock() >= self->list_at || self->listed_number != self->tape.number) {
         const int status = moments_write_head(self->tape.path, &self->tape.head);
         if (status != WIRE_EXIT_OK)
             return status;
-        if (find_loss(self) || may_prune)
+        if (find_loss(self) || must_read)
             read_directory(self);
     }
     const bool is_due = self->full == 0 && self->is_running && self->failing_at == 0 &&
@@ -563,8 +649,13 @@ static int follow_into(struct follower *self, const char *path, bool *has_freed)
     }
     const int of_sealing = tape_seal(&self->tape);
     status = status == WIRE_EXIT_OK ? of_sealing : status;
-    *has_freed =
-        status == WIRE_EXIT_STORAGE && self->tape.head.cluster != 0 && read_directory(self);
+    const bool may_free = status == WIRE_EXIT_STORAGE && self->tape.head.cluster != 0;
+    *has_freed = may_free && free_disk(self);
+    if (may_free && !*has_freed)
+        wire_say("pruning frees nothing in '%s'; if its disk is full, give it room or a shorter "
+                 "--keep_for, or run `madkv-admin prune DIR --keep N`",
+                 path);
+    proofs_free(&self->proofs);
     tape_close(&self->tape);
     return status;
 }

@@ -13,8 +13,8 @@ struct follow_flags {
     uint64_t rate_mb;  /* of a full backup */
 };
 
-/* Runs until SIGINT or SIGTERM, or until its disk fails and pruning frees nothing.
- * Returns an exit status. */
+/* Runs until SIGINT or SIGTERM, until its disk fails and pruning frees nothing, or until another
+ * cluster has replaced its own. Returns an exit status. */
 int follow(const struct admin *admin, const char *path, const struct follow_flags *flags);
 
 #endif

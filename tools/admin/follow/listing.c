@@ -119,6 +119,19 @@ static int count_open(const struct listed *item)
            (item->states[LISTING_MOMENTS] == LISTING_OPEN);
 }
 
+/* Pruning removes a full backup before its log and its list. So only a copy can have it without
+ * them, and only the one that pruning has overtaken. */
+static void limit_lacks(struct listed *items, size_t count)
+{
+    for (size_t first = 0, end = 0; first < count; first = end + 1) {
+        size_t full_count = 0;
+        for (end = first; end < count && items[end].may_lack; end++)
+            full_count += items[end].states[LISTING_FULL] == LISTING_WHOLE;
+        for (size_t i = first; i < end && full_count > 1; i++)
+            items[i].may_lack = items[i].states[LISTING_FULL] != LISTING_WHOLE;
+    }
+}
+
 /* One open piece amid a series is damage: a copy leaves both open, or none of the next files. */
 void listing_excuse(struct listed *items, size_t count)
 {
@@ -136,12 +149,36 @@ void listing_excuse(struct listed *items, size_t count)
             (starts_left > 0 && count_open(item) + (item[1].number > item->number + 1) >= 2);
         is_before_start = item->may_lack || item->may_be_open;
     }
+    limit_lacks(items, count);
     for (size_t i = count; i > 0; i--) {
         struct listed *item = &items[i - 1];
         is_at_open_end |= item->may_be_open && count_open(item) > 0;
         item->may_lack_manifest = item->may_lack || is_at_open_end;
         is_at_open_end &= item->states[LISTING_FULL] == LISTING_ABSENT;
     }
+}
+
+bool listing_has_before(const struct listing *self, uint64_t number)
+{
+    for (size_t i = 0; i < self->count && self->items[i].number < number; i++) {
+        for (enum listing_kind kind = LISTING_FULL; kind < LISTING_KINDS; kind++) {
+            if (self->items[i].states[kind] != LISTING_ABSENT)
+                return true;
+        }
+    }
+    return false;
+}
+
+bool listing_is_whole(const struct listing *self, uint64_t first, uint64_t end)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        const struct listed *item = &self->items[i];
+        count += item->number >= first && item->number < end &&
+                 item->states[LISTING_LOG] == LISTING_WHOLE &&
+                 item->states[LISTING_MOMENTS] == LISTING_WHOLE;
+    }
+    return count == end - first;
 }
 
 uint64_t listing_find_loss(const struct listing *before, const struct listing *now,

@@ -55,6 +55,10 @@ void listing_free(struct listing *self);
 
 /* Fills in what a copy explains, for these items in a row. */
 void listing_excuse(struct listed *items, size_t count);
+/* Returns true if a file has a lower number. */
+bool listing_has_before(const struct listing *self, uint64_t number);
+/* Returns true if each number from `first` to below `end` has a whole log and a whole list. */
+bool listing_is_whole(const struct listing *self, uint64_t first, uint64_t end);
 /* Returns the highest number whose file of that kind has gone or shrunk since `before`, or 0. */
 uint64_t listing_find_loss(const struct listing *before, const struct listing *now,
                            enum listing_kind kind);

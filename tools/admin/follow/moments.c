@@ -277,15 +277,15 @@ struct moments_choice moments_choose(const struct moments *self, uint64_t time_m
 
 uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms)
 {
-    uint64_t covered_ms = 0, needed = self->oldest;
+    uint64_t covered_ms = 0, needed = 0;
     for (size_t i = self->count; i > 0 && covered_ms < keep_ms; i--) {
         const struct moment *moment = &self->list[i - 1];
         const bool adjoins = i < self->count && moment_covers(moment, moment[1].time_ms);
         covered_ms += (adjoins ? moment[1].time_ms : moment->until_ms) - moment->time_ms;
         needed = moments_full_for(self, moment, UINT64_MAX)->number;
     }
-    /* Older moments may be sound, and only unreadable just now. */
-    return covered_ms < keep_ms && self->has_damage ? self->oldest : needed;
+    /* Older files that lead to no moment may do so again, once lost ones are brought back. */
+    return covered_ms < keep_ms ? 0 : needed;
 }
 
 uint64_t moments_oldest_of_fulls(const struct moments *self, uint64_t count)
@@ -296,5 +296,18 @@ uint64_t moments_oldest_of_fulls(const struct moments *self, uint64_t count)
         count -= number != needed;
         needed = number;
     }
-    return count > 0 ? self->oldest : needed;
+    return count > 0 ? 0 : needed;
+}
+
+const char *moments_why_none(const struct moments *self)
+{
+    if (self->full_count > 0)
+        return "no moment was marked since a full backup, or its log or list is lost";
+    for (size_t i = 0; i < self->listing.count; i++) {
+        if (self->listing.items[i].states[LISTING_FULL] == LISTING_UNFINISHED)
+            return "its full backup is not complete: it is under way, was stopped, or was copied "
+                   "too early";
+    }
+    return "it has no sound full backup: none was made yet, or they are lost, damaged or not "
+           "copied";
 }

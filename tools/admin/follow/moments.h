@@ -149,10 +149,12 @@ struct moments_choice {
 /* Finds the last moment up to that time. */
 struct moments_choice moments_choose(const struct moments *self, uint64_t time_ms);
 /* Returns the number of the oldest files that are needed to restore so much of the latest time.
- * Only time with moments counts, so neither an outage nor a clock that jumps ages them. Call
- * moments_keep_restorable first. */
+ * Only time with moments counts, so neither an outage nor a clock that jumps ages them. Returns 0 if
+ * there is less of that time. Call moments_keep_restorable first. */
 uint64_t moments_oldest_needed(const struct moments *self, uint64_t keep_ms);
 /* Likewise for the moments of so many full backups. */
 uint64_t moments_oldest_of_fulls(const struct moments *self, uint64_t count);
+/* Returns the reason why moments_keep_restorable has left no moment. */
+const char *moments_why_none(const struct moments *self);
 
 #endif

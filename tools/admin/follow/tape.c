@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +14,8 @@
 #include "wire/cli/say.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
+
+enum { LOCK_TRIES = 200, LOCK_AGAIN_MS = 50 };
 
 /* Passes the entries that continue the position. */
 static void advance(struct tape_position *position, struct span entries)
@@ -28,12 +31,26 @@ static void advance(struct tape_position *position, struct span entries)
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
+/* A `check` takes a directory that is still empty for a plain backup, and locks it for an instant. */
+static bool take_lock(const struct tape *self, bool may_wait)
+{
+    for (int i = 0; flock(self->lock, LOCK_EX | LOCK_NB) != 0; i++) {
+        if (errno != EWOULDBLOCK || !may_wait || i == LOCK_TRIES)
+            return false;
+        if (i == 0)
+            wire_say("waiting for another madkv-admin that has locked '%s'", self->path);
+        poll(NULL, 0, LOCK_AGAIN_MS);
+    }
+    return true;
+}
+
 static int lock(struct tape *self, const char *path, bool makes)
 {
     *self = (struct tape){.path = path, .lock = -1};
+    const bool is_new = makes && !moments_are_in(path);
     if (!makes || mkdir(self->path, 0700) == 0 || errno == EEXIST)
         self->lock = open(self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (self->lock >= 0 && flock(self->lock, LOCK_EX | LOCK_NB) == 0)
+    if (self->lock >= 0 && take_lock(self, is_new))
         return WIRE_EXIT_OK;
     if (errno == EWOULDBLOCK)
         wire_say("'%s' is in use by another madkv-admin", self->path);
@@ -122,6 +139,17 @@ static int resume(struct tape *self, const struct moments *found)
     return status == WIRE_EXIT_OK && found->is_open ? mend_list(found) : status;
 }
 
+/* A log whose list is lost must not be overwritten, since a copy may still have that list. */
+static void pass_lone_logs(struct tape *self, const struct listing *listing)
+{
+    for (size_t i = 0; i < listing->count; i++) {
+        if (listing->items[i].number > self->number && listing->items[i].bytes[LISTING_LOG] > 0) {
+            self->number = listing->items[i].number;
+            self->goes_on = false;
+        }
+    }
+}
+
 int tape_open(struct tape *self, const char *path, uint64_t cluster, struct moments *found)
 {
     *found = (struct moments){0};
@@ -141,7 +169,9 @@ int tape_open(struct tape *self, const char *path, uint64_t cluster, struct mome
     self->head = found->head;
     self->head.began_ms = self->head.began_ms == 0 ? when_now_ms() : self->head.began_ms;
     self->number = found->newest;
-    return found->newest == 0 ? WIRE_EXIT_OK : resume(self, found);
+    status = found->newest == 0 ? WIRE_EXIT_OK : resume(self, found);
+    pass_lone_logs(self, &found->listing);
+    return status;
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */
@@ -257,8 +287,9 @@ static void tell_removal(const struct tape *self, const struct moments *moments,
         if (moments_full_for(moments, &moments->list[i], UINT64_MAX)->number > last)
             when_text(moments->list[i].time_ms, when);
     }
-    wire_say("removed the files with the numbers %" PRIu64 " to %" PRIu64 " from '%s'%s%s", first,
-             last, self->path, when[0] == '\0' ? "" : "; its oldest moment is now ", when);
+    wire_say("removed the files with the numbers %" PRIu64 " to %" PRIu64
+             " from '%s', since they are older than all that it is to keep%s%s",
+             first, last, self->path, when[0] == '\0' ? "" : "; its oldest moment is now ", when);
 }
 
 /* A restore locks its full backup, so the oldest files go first, and a refusal ends it. */
@@ -295,11 +326,11 @@ static void remove_useless_full(const struct tape *self, uint64_t number, const 
     pruned->has_failed |= !is_removed;
 }
 
-/* A follower that meets one gap after another would else fill its disk with unused full backups. */
+/* A follower that meets one gap after another would else fill its disk with unused full backups.
+ * Only whole logs and lists show that a full backup is unused. */
 struct tape_pruned tape_prune(const struct tape *self, const struct moments *moments,
-                              uint64_t keep_ms)
+                              uint64_t needed)
 {
-    const uint64_t needed = moments_oldest_needed(moments, keep_ms);
     struct tape_pruned pruned = tape_remove_before(self, moments, needed);
     size_t next = 0;
     for (size_t i = 0; i + 1 < moments->full_count && !moments->has_damage; i++) {
@@ -307,7 +338,8 @@ struct tape_pruned tape_prune(const struct tape *self, const struct moments *mom
         while (next < moments->count &&
                moments_full_for(moments, &moments->list[next], UINT64_MAX)->number < number)
             next++;
-        if (number >= needed && (next == moments->count || moments->list[next].run > number))
+        if (number >= needed && (next == moments->count || moments->list[next].run > number) &&
+            listing_is_whole(&moments->listing, number, moments->fulls[i + 1].number))
             remove_useless_full(self, number, "which leads to no moment", &pruned);
     }
     for (size_t i = 0; i < moments->listing.count; i++) {

@@ -49,11 +49,11 @@ struct tape_pruned {
     bool has_removed, has_failed;
 };
 
-/* Removes all files with a lower number. */
+/* Removes all files with a lower number. The caller has a proof of that number (proof.h). */
 struct tape_pruned tape_remove_before(const struct tape *self, const struct moments *moments,
                                       uint64_t number);
-/* Removes what is not needed to restore so much of the latest time. No full backup is under way. */
+/* Likewise, and the later full backups that are of no use. No full backup is under way. */
 struct tape_pruned tape_prune(const struct tape *self, const struct moments *moments,
-                              uint64_t keep_ms);
+                              uint64_t needed);
 
 #endif

@@ -246,8 +246,8 @@ static void tell_lack(const struct moments *moments, uint64_t time_ms, struct mo
     if (choice.other != NULL)
         when_text(choice.other->time_ms, other);
     if (moments->count == 0)
-        wire_say("'%s' has no moment that can be restored: is its first full backup complete?",
-                 moments->path);
+        wire_say("'%s' has no moment that can be restored, since %s", moments->path,
+                 moments_why_none(moments));
     else if (choice.is_ambiguous)
         wire_say("--until: the backup's clock was set back, so it showed %s twice; give '%s' for "
                  "the first time, or '%s' for the last",
@@ -259,6 +259,16 @@ static void tell_lack(const struct moments *moments, uint64_t time_ms, struct mo
     else
         wire_say("--until: the backup has no moment at %s; the nearest ones are '%s' and '%s'",
                  asked, one, other);
+}
+
+static bool lacks_newest_list(const struct moments *moments)
+{
+    for (size_t i = 0; i < moments->listing.count; i++) {
+        const struct listed *item = &moments->listing.items[i];
+        if (item->number == moments->newest)
+            return item->states[LISTING_MOMENTS] == LISTING_ABSENT;
+    }
+    return false;
 }
 
 static int open_moment(struct moments *moments, uint64_t until_ms, struct archive_place *place,
@@ -274,8 +284,8 @@ static int open_moment(struct moments *moments, uint64_t until_ms, struct archiv
         tell_lack(moments, until_ms, choice);
         return moments->has_damage ? WIRE_EXIT_STORAGE : WIRE_EXIT_FAILED;
     }
-    if (until_ms == 0 && choice.found->id != newest_id && choice.found->hole_ms != 0 &&
-        moments->has_damage) {
+    if (until_ms == 0 && (choice.found->id != newest_id || lacks_newest_list(moments)) &&
+        choice.found->hole_ms != 0 && moments->has_damage) {
         wire_say("the newest moments are lost; --until '%s' takes the last one before them",
                  when_text(choice.found->until_ms, when));
         return WIRE_EXIT_STORAGE;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -58,7 +59,7 @@ static int status_of(const struct piece *self, bool is_done)
 int piece_create(struct piece *self, const char *directory, const char *name, uint64_t owner)
 {
     name_file(self, directory, name, owner);
-    if (!open_file(self, O_WRONLY | O_CREAT | O_TRUNC, "wb"))
+    if (!open_file(self, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, "wb"))
         return status_of(self, false);
     errno = wire_flush_directory(directory);
     return status_of(self, errno == 0);
@@ -78,6 +79,17 @@ int piece_append(struct piece *self, struct span record)
 int piece_sync(struct piece *self)
 {
     return status_of(self, fflush(self->file) == 0 && fdatasync(fileno(self->file)) == 0);
+}
+
+/* The file is open for appending, so a write behind a cut does not bring the old size back. */
+enum piece_fate piece_find_fate(const struct piece *self)
+{
+    struct stat own, named;
+    if (fstat(fileno(self->file), &own) != 0 || stat(self->path, &named) != 0 ||
+        own.st_dev != named.st_dev || own.st_ino != named.st_ino)
+        return PIECE_UNLINKED;
+    return (uint64_t)own.st_size + __fpending(self->file) == self->size ? PIECE_INTACT
+                                                                        : PIECE_RESIZED;
 }
 
 int piece_seal(struct piece *self)

@@ -22,6 +22,12 @@ enum piece_state {
     PIECE_UNREADABLE, /* `error` says why */
 };
 
+enum piece_fate {
+    PIECE_INTACT,
+    PIECE_UNLINKED, /* its name has gone, or leads to another file */
+    PIECE_RESIZED,  /* it has another size than its writer has given it */
+};
+
 /* Zero-initialised is closed. */
 struct piece {
     char path[PATH_MAX];
@@ -39,6 +45,8 @@ int piece_create(struct piece *self, const char *directory, const char *name, ui
 /* The record has from 1 to WIRE_FRAME_BYTES_MAX bytes. */
 int piece_append(struct piece *self, struct span record);
 int piece_sync(struct piece *self);
+/* Finds out what another program has done to the file. No write has failed. */
+enum piece_fate piece_find_fate(const struct piece *self);
 /* Completes the file durably, and closes it. */
 int piece_seal(struct piece *self);
 
