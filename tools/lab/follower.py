@@ -24,6 +24,7 @@ KEYS = 32           # of its own; enough for each partition
 EVERY_MS = 1000     # between two moments
 KEEP_S = 12         # so it makes a full backup every 6 s
 NOTE_EVERY_S = 0.2
+EXIT_IDENTITY = 3   # the status of a follower whose cluster was replaced
 LIMIT_S = 120.0     # only ends a wait that hangs
 
 
@@ -90,9 +91,11 @@ class Follower:  # pylint: disable=too-many-instance-attributes
         return int(poll(holds, LIMIT_S, f"not {what} within {LIMIT_S:g} s: see {self._path}.log", NOTE_EVERY_S))
 
     def follow_restored_cluster(self) -> None:
-        """A restored cluster is another one, so it gets a new directory, as the runbook says."""
+        """A restored cluster is another one, so it gets a new directory, as the runbook says. The old follower
+        may have noticed that cluster and ended."""
         if self._process:
-            self._require_alive()
+            if self._process.poll() != EXIT_IDENTITY or "addresses lead to cluster" not in self._said():
+                self._require_alive()
             self.stop()
             self._times()
             self.start(self._path + "-restored")
