@@ -261,7 +261,10 @@ def test_log_whose_list_is_lost_is_not_overwritten(place):
         follower.start().stop()
         name, second_ms = follower.files("moments")[-1], follower.times()[-1][1]
         os.rename(name, place.path("list"))
+        log = follower.files("log")[-1]
+        shutil.copy(log, place.path("log"))
         follower.start().stop()
+    execute(["cmp", log, place.path("log")]).succeeded()
     os.rename(place.path("list"), name)
     require(times_in(follower.path) and state_at(follower.path, second_ms)[1] == {"a": ("second",)}, follower.said())
 
