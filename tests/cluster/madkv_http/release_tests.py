@@ -16,6 +16,11 @@ PROSE = ("description", "summary")
 # A request's limit is no narrower if this holds for the new and the old one.
 LIMITS = {"minimum": operator.le, "minLength": operator.le, "maximum": operator.ge, "maxLength": operator.ge,
           "maxItems": operator.ge}
+# Faults of a release's file, and why each was one. The program behaves as it did.
+CORRECTED = {
+    " POST /v1/txn requestBody content application/json schema properties then items properties by default is gone":
+        "Generated clients sent the default with each operation, and all but add refuse it.",
+}
 
 
 def flattened(part, whole):
@@ -70,7 +75,8 @@ def breaks(old, new, where=""):
 @pytest.mark.parametrize("release", releases.since(releases.FORMAT_12))
 def test_http_keeps_each_released_route_parameter_status_and_field(place, release):
     releases.unpack_source(release, tree := place.path("tree"), PATH)
-    found = list(breaks(*(routes_of(read(f"{top}/{PATH}")) for top in (tree, local.ROOT))))
+    old, new = (routes_of(read(f"{top}/{PATH}")) for top in (tree, local.ROOT))
+    found = [line for line in breaks(old, new) if line not in CORRECTED]
     require(not found, "\n".join([f"programs for {release} break:", *found]))
 
 
