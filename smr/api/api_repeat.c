@@ -204,6 +204,11 @@ void api_answer_inquiry(struct api *self, wire_time now, const struct wire_messa
     struct wire_reader in = wire_reader_of(buf_span(m->payload));
     struct wire_writer states = {0};
     struct wire_inquiry asked;
+    /* A damaged item may seem to announce a write that was applied, and BUSY would deny that write. */
+    if (!wire_inquiry_is_whole(buf_span(m->payload))) {
+        api_refuse(self, m, WIRE_STATUS_MALFORMED, out);
+        return;
+    }
     for (int i = 0; i < WIRE_INQUIRY_CALLS_MAX && wire_inquiry_next(&in, &asked); i++) {
         about.request.tag = asked.tag;
         wire_inquiry_add_state(asked.tag, inquire(self, now, request, &asked, out), &states);

@@ -6,6 +6,8 @@ OVERLOAD_MUTANTS: list[tuple[str, ...]] = [
     ("overload: all clients share one turn", REPEAT, "span_of(client->bytes, client->size)",
      "span_of(client->bytes, 0)",
      "bursts"),
+    ("overload: damaged inquiry is obeyed in part", REPEAT, "!wire_inquiry_is_whole(buf_span(m->payload))", "false",
+     "unit-smr"),
     ("overload: calls of a client that has gone stay", QUEUE, "queued->call.request.kind != WIRE_CALL_CLOSE", "false",
      "bursts"),
     ("overload: call begins just before its timeout", QUEUE, "queued->timeout - now <", "queued->timeout + now <",

@@ -16,6 +16,7 @@
 #include "manager/map_machine.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/log/entry.h"
+#include "wire/log/inquiry.h"
 
 enum {
     RUN_MAX = 8 /* bytes altered, cut off or added */
@@ -70,6 +71,8 @@ static bool call_is_refused(struct span body, const struct wire_message *sent)
         return false; /* a follower passes any body on */
     if (kind == WIRE_CALL_OPEN || kind == WIRE_CALL_CLOSE || kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY)
         return body.size > 0;
+    if (kind == WIRE_CALL_INQUIRY)
+        return !wire_inquiry_is_whole(body);
     struct wire_kv_call kv;
     if (sent->sender.group != WIRE_GROUP_MANAGERS)
         return wire_kv_call_decode(body, &kv) != WIRE_OK;

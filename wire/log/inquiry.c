@@ -23,6 +23,16 @@ bool wire_inquiry_next(struct wire_reader *in, struct wire_inquiry *call)
     return !in->bad;
 }
 
+bool wire_inquiry_is_whole(struct span payload)
+{
+    struct wire_reader in = wire_reader_of(payload);
+    struct wire_inquiry call;
+    while (wire_read_more(&in))
+        if (!wire_inquiry_next(&in, &call))
+            return false;
+    return true;
+}
+
 bool wire_inquiry_next_state(struct wire_reader *in, uint64_t *tag, enum wire_call_state *state)
 {
     *tag = wire_read_uint(in, UINT64_MAX);

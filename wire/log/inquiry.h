@@ -34,5 +34,7 @@ void wire_inquiry_add_state(uint64_t tag, enum wire_call_state state, struct wir
 /* Both return false at the end, and at the first malformed item. */
 bool wire_inquiry_next(struct wire_reader *in, struct wire_inquiry *call);
 bool wire_inquiry_next_state(struct wire_reader *in, uint64_t *tag, enum wire_call_state *state);
+/* Whether a REQUEST's payload holds only whole items. */
+bool wire_inquiry_is_whole(struct span payload);
 
 #endif

@@ -163,6 +163,18 @@ TEST(test_inquiry_tells_busy_from_stuck_and_from_lost)
 }
 
 /* The copy may be a new read, which must not get an answer from before it began. */
+TEST(test_damaged_inquiry_invites_no_write)
+{
+    struct wire_writer bytes = {0};
+    lead(1);
+    wire_inquiry_add(&(struct wire_inquiry){7, WIRE_NO_TIMEOUT, 1}, &bytes);
+    wire_write_uint(&bytes, 8);
+    call('a', 0, WIRE_CALL_INQUIRY, wire_writer_take(&bytes));
+    wire_writer_free(&bytes);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_REPLY), 1);
+    assert_reply(0, WIRE_STATUS_MALFORMED);
+}
+
 TEST(test_copy_of_a_read_costs_no_work_and_gets_no_old_answer)
 {
     lead(0);
