@@ -137,7 +137,8 @@ static struct wire_ballot ballot_of(const struct wire_message *m)
     }
 }
 
-bool electorate_admits(struct keeper *self, const struct wire_message *m, struct smr_out *out)
+bool electorate_admits(struct keeper *self, wire_time now, const struct wire_message *m,
+                       struct smr_out *out)
 {
     struct wire_ballot ballot = ballot_of(m);
     if (!self->is_elastic || !self->protocol->disks_vote || ballot_is_none(ballot))
@@ -151,6 +152,9 @@ bool electorate_admits(struct keeper *self, const struct wire_message *m, struct
     uint64_t oldest = self->electorate.number - (self->electorate.before != 0);
     bool is_known = number <= self->electorate.number;
     bool is_signed = number <= wire_electorate_of_stamp(m->sender.stamp);
+    /* No proposer listens to a manager's disk that has no birth yet, so it must ask the keepers. */
+    if (!is_known)
+        birth_ask_anew(self, now);
     self->counters.foreign_ballots += !is_known || !is_signed || number < oldest;
     return is_known && is_signed && number >= oldest;
 }

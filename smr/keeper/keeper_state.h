@@ -515,7 +515,7 @@ void electorate_load(struct keeper *self, struct smr_out *out);
 void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out);
 void electorate_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* Whether a proposer's message, or a BIRTH, is to be answered. A sender with another stamp is told the electorate. */
-bool electorate_admits(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+bool electorate_admits(struct keeper *self, wire_time now, const struct wire_message *m, struct smr_out *out);
 bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* Sends that replica's proposer the electorate. */
 void electorate_tell_proposer(const struct keeper *self, wire_replica replica, struct smr_out *out);

@@ -47,6 +47,7 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
      "    return is_signed &&", "unit-smr"),
     ("acceptor votes in an electorate that is over", KEEPER, "is_signed && number >= oldest;", "is_signed;",
      "unit-smr"),
+    ("new disk that missed a change never asks again", KEEPER, "    if (!is_known)\n", "    if (false)\n", "unit-smr"),
     ("electorate is not stored", KEEPER, "        keeper_put_state(self, out);\n", "", "unit-smr"),
     ("seat that was down never hears of the change", KEEPER, "m->sender.stamp != self->self.stamp && !has_value",
      "false", "unit-smr"),

@@ -511,6 +511,22 @@ TEST(test_new_disk_of_a_manager_takes_a_generation_of_the_settled_electorate)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 1001);
 }
 
+/* It has its answers, and waits to be sought. The leader ignores a disk that has no birth yet. */
+TEST(test_new_disk_of_a_manager_that_missed_a_change_asks_again)
+{
+    group = WIRE_GROUP_MANAGERS;
+    begin_acceptor(&shrunk, 2);
+    ck_assert(!witness(1) && !witness(2));
+    stand_forget(stand);
+    stand_pass(stand, WIRE_SECOND);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_BIRTH), 0);
+    stamp = wire_electorate_stamp(&(struct wire_electorate){2, 5, 0, {1, 1, 1, 1, 1}});
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(ROUND(2, 1), 1)}));
+    stand_pass(stand, WIRE_SECOND);
+    stand_commit(stand);
+    ck_assert_uint_gt(stand_count(stand, WIRE_MESSAGE_BIRTH), 0);
+}
+
 TEST(test_new_disk_of_a_manager_is_told_that_the_change_is_settled)
 {
     group = WIRE_GROUP_MANAGERS;
