@@ -303,11 +303,11 @@ class Cluster:
         self._held.append(holder)
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind((HOST, port))
-        return port
+        return holder.getsockname()[1]
 
     def take_ports(self, count):
-        """Free ports for nodes that come later, held in the same way."""
-        return [self._hold_port(port) for port in free_ports(count)]
+        """Free ports for nodes that come later, held in the same way from the moment that the kernel picks them."""
+        return [self._hold_port(0) for _ in range(count)]
 
     def _start_nodes(self, timeout_s):
         for name in self.names:
