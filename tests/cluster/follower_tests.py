@@ -429,7 +429,12 @@ def test_follower_frees_its_full_disk_only_within_the_period_that_it_keeps(place
         require("a shorter --keep_for" in follower.said(), follower.said())
         fill(follower.path)
         follower.command += ["--keep_for", "2s"]
-        follower.start().stop(signal.SIGKILL)
+        reader = os.open(follower.files("full")[0], os.O_RDONLY)   # as a `check` holds it
+        fcntl.flock(reader, fcntl.LOCK_SH)
+        follower.launch()
+        wait_until("waiting", lambda: "waiting for another madkv-admin" in follower.said())
+        os.close(reader)
+        follower.catch_up().stop(signal.SIGKILL)
         require(newest_pairs(follower.path) == {"a": "y" * 10_000} and times_in(follower.path), follower.said())
 
 

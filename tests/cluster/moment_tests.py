@@ -51,9 +51,12 @@ class Follower:
         if kind:
             print(self.said())
 
-    def start(self):
+    def launch(self):
         with open(self._log, "a", encoding="utf-8") as log:
             self.process = self._stack.enter_context(running(self.command, stderr=log))
+
+    def start(self):
+        self.launch()
         return self.catch_up()
 
     def stop(self, number=signal.SIGTERM):

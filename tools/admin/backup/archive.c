@@ -54,6 +54,7 @@ static void unlock(struct archive_place *place)
     place->directory = -1;
 }
 
+/* how: as for flock. A signal ends a wait. */
 static int lock(const char *path, int how, struct archive_place *place)
 {
     *place = (struct archive_place){.path = path,
@@ -62,6 +63,11 @@ static int lock(const char *path, int how, struct archive_place *place)
         return fail(path, "cannot be opened");
     if (flock(place->directory, how | LOCK_NB) == 0)
         return WIRE_EXIT_OK;
+    if (errno == EWOULDBLOCK && (how & LOCK_NB) == 0) {
+        wire_say("waiting for another madkv-admin, which uses '%s'", path);
+        if (flock(place->directory, how) == 0)
+            return WIRE_EXIT_OK;
+    }
     int error = errno;
     unlock(place);
     errno = error;
@@ -175,7 +181,7 @@ int archive_create(const char *path, struct archive_place *place)
     bool is_made = mkdir(path, 0700) == 0;
     if (!is_made && errno != EEXIST)
         return fail(path, "cannot be made");
-    int status = lock(path, LOCK_EX, place);
+    int status = lock(path, LOCK_EX | LOCK_NB, place);
     if (status != WIRE_EXIT_OK && is_made)
         rmdir(path);
     if (status != WIRE_EXIT_OK)
@@ -236,11 +242,11 @@ static int mark_for_removal(const struct archive_place *place)
     return WIRE_EXIT_OK;
 }
 
-static int remove_backup(const char *path, bool minds_others)
+static int remove_backup(const char *path, bool minds_others, bool waits)
 {
     struct archive_place place;
     char other[NAME_MAX + 1];
-    int status = lock(path, LOCK_EX, &place);
+    int status = lock(path, waits ? LOCK_EX : LOCK_EX | LOCK_NB, &place);
     if (status != WIRE_EXIT_OK)
         return status;
     if (minds_others && find_other(&place, MANIFEST, other)) {
@@ -257,12 +263,12 @@ static int remove_backup(const char *path, bool minds_others)
 
 int archive_remove(const char *path)
 {
-    return remove_backup(path, true);
+    return remove_backup(path, true, false);
 }
 
-int archive_remove_own_files(const char *path)
+int archive_remove_own_files(const char *path, bool waits)
 {
-    return remove_backup(path, false);
+    return remove_backup(path, false, waits);
 }
 
 static int read_manifest(const struct archive_place *place, struct archive *archive)
@@ -289,7 +295,7 @@ static int read_manifest(const struct archive_place *place, struct archive *arch
 
 int archive_open(const char *path, struct archive_place *place, struct archive *archive)
 {
-    int status = lock(path, LOCK_SH, place);
+    int status = lock(path, LOCK_SH | LOCK_NB, place);
     if (status == WIRE_EXIT_OK)
         status = read_manifest(place, archive);
     if (status != WIRE_EXIT_OK)

@@ -108,8 +108,9 @@ bool archive_has_files(const struct archive_place *place, const struct archive *
 /* Removes a complete or incomplete backup, unless it is in use. After a failure a complete backup
  * is either intact or has the mark. It needs no room on the disk. */
 int archive_remove(const char *path);
-/* Likewise, but other files in the directory are no obstacle. They stay. */
-int archive_remove_own_files(const char *path);
+/* Likewise, but other files in the directory are no obstacle. They stay.
+ * waits: if the backup is in use, it waits until that use has ended. */
+int archive_remove_own_files(const char *path, bool waits);
 /* Returns true if a killed madkv-admin of this host left the directory: it has the mark, no
  * manifest and no lock. Prints nothing. */
 bool archive_is_leftover(const char *path);

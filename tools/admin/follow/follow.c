@@ -486,9 +486,11 @@ static void note_proof(struct follower *self)
     self->prune_at = 0;
 }
 
-/* Prunes, and waits for the proofs. Returns true if that has removed something. */
+/* Prunes, and waits for the proofs and for each `check` or restore that reads an old full backup.
+ * Returns true if that has removed something. */
 static bool free_disk(struct follower *self)
 {
+    self->tape.awaits_readers = true;
     bool has_removed = read_directory(self);
     while (!has_removed && self->proofs.process != 0 && !is_stopped) {
         poll(NULL, 0, TICK_MS);

@@ -261,7 +261,7 @@ static bool remove_full(const struct tape *self, uint64_t number)
     if (stat(moments_full_path(self->path, number, path), &about) == 0 ? !S_ISDIR(about.st_mode)
                                                                        : errno == ENOENT)
         return true;
-    if (archive_remove_own_files(path) != WIRE_EXIT_OK)
+    if (archive_remove_own_files(path, self->awaits_readers) != WIRE_EXIT_OK)
         return false;
     if (access(path, F_OK) == 0)
         wire_warn("'%s' holds other files, which stay", path);

@@ -19,6 +19,7 @@ struct tape {
     uint64_t number;        /* of the newest files */
     struct piece log, list; /* those, once tape_turn has made them */
     uint64_t durable_bytes; /* of the log */
+    bool awaits_readers;    /* pruning waits for a full backup that is in use, and does not fail */
     bool goes_on;           /* the run in the head has no gap, and ... */
     struct tape_position positions[WIRE_PARTITION_COUNT_MAX]; /* ... has come so far */
 };
