@@ -50,6 +50,12 @@ uint64_t disk_free_bytes(const char *path)
     return statvfs(path, &system) == 0 ? (uint64_t)system.f_bavail * system.f_frsize : UINT64_MAX;
 }
 
+uint64_t disk_free_inodes(const char *path)
+{
+    struct statvfs system;
+    return statvfs(path, &system) == 0 && system.f_files > 0 ? system.f_favail : UINT64_MAX;
+}
+
 bool disk_allocate(int file, uint64_t offset, uint64_t bytes)
 {
     return fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)bytes) == 0 ||
@@ -62,7 +68,7 @@ bool disk_has_room(const char *directory, uint64_t bytes)
         return false;
     int file = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     if (file < 0)
-        return errno != ENOSPC && errno != EDQUOT;
+        return (errno != ENOSPC && errno != EDQUOT) || disk_free_inodes(directory) == 0;
     bool has_room = disk_allocate(file, 0, bytes < TRIAL_BYTES ? bytes : TRIAL_BYTES);
     close(file);
     return has_room;
@@ -77,4 +83,6 @@ void disk_figures(int directory, struct wire_writer *out)
     uint64_t usable = system.f_blocks - system.f_bfree + system.f_bavail;
     wire_figure_number(out, "disk.free_bytes", (uint64_t)system.f_bavail * system.f_frsize);
     wire_figure_number(out, "disk.size_bytes", usable * system.f_frsize);
+    if (system.f_files > 0)
+        wire_figure_number(out, "disk.free_inodes", system.f_favail);
 }

@@ -19,6 +19,7 @@ from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.disks import Disks
 from lab.load import judged_load
+from lab.processes import write
 
 PAIRS, VALUE_BYTES = 100, 600000  # deleting them changes too few bytes to make a checkpoint due
 KEPT = 10                         # of them; their copy takes more than one step
@@ -172,3 +173,59 @@ def test_split_is_undone_into_the_space_that_it_freed(place: Place) -> None:
         partitioning.change(cluster, 1)
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
         require(is_taken(cluster, [f"new{number}" for number in range(AT_ONCE)]), "writes are refused")
+
+
+def test_disk_without_inodes_is_named_and_takes_deletes_checkpoints_and_a_restart(place: Place) -> None:
+    """Each checkpoint makes a file whose keys lie behind all others, so no merge removes one."""
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"]) as cluster, \
+            on_small_disks(cluster, ["s0.0"], "size=400m,nr_inodes=300,mode=700"):
+        def client(*words: str) -> int:
+            return run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "--timeout", "1", *words]).status
+
+        def has_named_it() -> bool:
+            return "no free inodes" in run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "status"]).stdout
+
+        fill(cluster, 100, 1000)
+        wait_sorted(cluster, "s0.0")
+        state = os.path.join(cluster.data_path("s0.0"), "state")
+        wait_until("reserved", lambda: os.path.exists(f"{state}/reserve.47"))
+        others = [os.path.join(cluster.data_path("s0.0"), f"other{number}") for number in range(300)]
+        with contextlib.suppress(OSError):
+            for path in others:
+                write(path, "")
+        delete(cluster, range(1, 11))
+        admin(cluster.manager_addrs, "checkpoint")
+        require(client("put", "taken", "x") == 0, "the reserve has not served a write")
+        cluster.terminate("s0.0")
+        for number in range(20, 48):   # as if the state had grown by so many files
+            with contextlib.suppress(FileNotFoundError):
+                os.rename(f"{state}/reserve.{number}", f"{state}/../used{number}")
+        cluster.restart("s0.0")
+        wait_until("named", has_named_it)
+        wait_until("refused", lambda: client("put", "refused", "x") != 0)
+        for number in range(11, 51):
+            delete(cluster, range(number, number + 1))
+            admin(cluster.manager_addrs, "checkpoint")
+        for path in others:
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(path)
+        wait_until("taken again", lambda: client("put", "taken", "y") == 0 and not has_named_it())
+        require(len(large_pairs(dump(cluster.manager_addrs))) == 50, "it has other pairs")
+
+
+def test_reserve_with_holes_is_allocated_again(place: Place) -> None:
+    """`cp` and `rsync --sparse` leave such a reserve."""
+    with place.cluster(1, 1, 1, server_args=["--allow_admin"]) as cluster, \
+            on_small_disks(cluster, ["s0.0"], "size=100m,mode=700"):
+        fill(cluster, 3000, 1000)
+        admin(cluster.manager_addrs, "checkpoint")
+        cluster.terminate("s0.0")
+        reserve = os.path.join(cluster.data_path("s0.0"), "state", "reserve")
+        size = os.path.getsize(reserve)
+        os.truncate(reserve, 0)
+        os.truncate(reserve, size)
+        cluster.restart("s0.0")
+        wait_until("allocated", lambda: os.stat(reserve).st_blocks * 512 >= 8 << 20)
+        take_all_space(cluster, "s0.0")
+        delete(cluster, range(1, 3001, 2))
+        admin(cluster.manager_addrs, "checkpoint")

@@ -6,6 +6,7 @@ FILE, WRITER, LIST, CURSOR, PLAN, SCAN, SPACE, MERGE, EXPIRIES, STEPS, SORTED = 
 DELETES = "actors/storage/sorted/deletes.c"
 CONVERSION, FILES, FOLDER, SWITCH = (
     f"actors/storage/files/{name}.c" for name in ("conversion", "files_write", "folder", "switch"))
+COSTS = "unit-sorted-costs"
 FAULTS, DAMAGE, MERGES, REAL = "unit-sorted-faults", "unit-sorted-damage", "unit-sorted-merges", "unit-conversion"
 
 SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for name, *rest in [
@@ -25,12 +26,15 @@ SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for na
     ("older run wins a scan", CURSOR, "one->run > other->run", "one->run < other->run", FAULTS),
     ("get returns a tombstone", CURSOR, "error == WIRE_OK && record->value.size == 0", "false", FAULTS),
     ("scan goes on behind damage", CURSOR, "    self->is_damaged = true;\n", "", DAMAGE),
-    ("check skips the indexes", CURSOR, "if (checks_index && ", "if (false && ", DAMAGE),
+    ("check skips the indexes", CURSOR, "if (walk->checks_index && ", "if (false && ", DAMAGE),
     ("merge moves a file past another run's key", CURSOR, "slice->last_key) <= 0)", "slice->first_key) <= 0)", FAULTS),
     ("dead records stay", PLAN, "if (!demand->is_merged &&", "if (false &&", MERGES),
     ("short disk keeps dead records", PLAN, "smaller(live_bytes, room / DISK_SHARE)", "live_bytes", MERGES),
-    ("small files stay", PLAN, "return all - good > POOR_SLICES_MIN + 2 * good;", "return false;", MERGES),
-    ("scans pay for no merge", SCAN, "visitor->waste->seeks += table->count - 1;", "", MERGES),
+    ("small files stay", PLAN, "return most >= FRAGMENTS_MIN;", "return false;", MERGES),
+    ("scans pay for no merge", SCAN, "seeks->count += count - 1;", "", MERGES),
+    ("polling merges a whole slice", PLAN, "seeks->scans >= POLLS_MIN", "false", MERGES),
+    ("ranges cost no credit", MERGE, "merge->spends_credit ? record.end - record.offset : 0;", "-100;", COSTS),
+    ("checkpoints give no credit", STEPS, "    self->credit_bytes += (int64_t)bytes;\n", "", MERGES),
     ("queue keeps its dead head", SCAN, "waste->dead += dead->count;", "waste->dead = dead->count;", MERGES),
     ("view loses its files", SPACE, "if (atomic_load(&(*chain)->readers) > 0)", "if (false)", MERGES),
     ("view's file gets holes", SPACE, "file->users == file->listed && ", "", FAULTS),

@@ -68,6 +68,8 @@ static void look_at_slice(struct look *self, struct folder *folder)
 {
     struct sorted_file *file = self->slice->file;
     const enum wire_error error = folder_map(folder, file->id, &file->bytes);
+    if (error == WIRE_OK)
+        read_ahead_whole(file->bytes);
     const char *problem = error == WIRE_OK       ? inspect_guard(check_slice, self)
                           : error == WIRE_FAILED ? strerror(errno)
                                                  : "it is missing or empty";

@@ -14,6 +14,7 @@
 #include "wire/log/marks.h"
 
 enum {
+    FREE_INODES_MIN = 100,     /* a replica with fewer gets a notice */
     ROOM_BYTES_MIN = 64 << 20, /* a replica with less room gets a notice, and so does one ... */
     ROOM_SHARE = 4,            /* ... that cannot grow by such a part of its data beyond that */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
@@ -187,7 +188,8 @@ static bool group_refuses_writes(const struct subject *of, char text[PICTURE_REA
     }
     bool stops = of->group->majority_lost && full > 0 && able > of->group->electorate.voters / 2u;
     return (stops || any_says(of->group, "proposer.full") || any_says(of->group, "health.full")) &&
-           say(text, "%s: writes are refused, the disks are full", of->name);
+           say(text, "%s: writes are refused, the disks %s", of->name,
+               any_says(of->group, "state.lacks_inodes") ? "have no free inodes" : "are full");
 }
 
 /* See smr/keeper/only_voter.c. */
@@ -404,6 +406,10 @@ static bool replica_may_close_way_back(const struct subject *of, char text[PICTU
 
 static bool replica_lacks_room(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
+    if (picture_figure(of->replica, "state.lacks_inodes").known)
+        return say(text,
+                   "%s has no free inodes left on its disk: remove other programs' files there",
+                   of->name);
     if (of->replica->is_full)
         return say(text, "%s has no room left on its disk", of->name);
     return of->replica->is_low &&
@@ -423,8 +429,12 @@ static bool replica_has_little_room(const struct subject *of, char text[PICTURE_
     struct picture_number limit = picture_figure(of->replica, "state.value_bytes_max");
     struct picture_number room = picture_figure(of->replica, "state.room_bytes");
     uint64_t data_bytes = picture_figure(of->replica, "kv.bytes").value;
-    if (of->replica->is_full || of->replica->is_low)
+    struct picture_number inodes = picture_figure(of->replica, "disk.free_inodes");
+    if (of->replica->is_full || of->replica->is_low ||
+        picture_figure(of->replica, "state.lacks_inodes").known)
         return false;
+    if (inodes.known && inodes.value < FREE_INODES_MIN)
+        return say(text, "%s has only %" PRIu64 " free inodes on its disk", of->name, inodes.value);
     if (limit.known)
         return say(text, "%s has room only for values of up to %s", of->name,
                    words_bytes(bytes, limit));

@@ -57,12 +57,12 @@ void page_cache_note_lookup(struct page_cache *self, bool *is_cold)
 /* Two uses make a page hot. So the records of one page count once, as when a scan passes them. */
 void page_cache_note_use(struct page_cache *self, struct span bytes)
 {
-    if (atomic_load_explicit(&self->short_until, memory_order_relaxed) == 0)
+    if (!page_cache_is_short(self))
         return;
     const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
     const size_t before = (uintptr_t)bytes.data % page_bytes;
     const uintptr_t page = (uintptr_t)bytes.data / page_bytes;
-    if (self->reported[page % PAGE_CACHE_SAMPLE] == page)
+    if (self->reported[page % PAGE_CACHE_SAMPLE] == page && before + bytes.size <= page_bytes)
         return;
     self->reported[page % PAGE_CACHE_SAMPLE] = page;
     madvise((void *)(bytes.data - before), before + bytes.size, MADV_POPULATE_READ);

@@ -39,6 +39,11 @@ void page_cache_note_misses(struct page_cache *self, uint64_t count);
 /* Tells whether the state exceeds the memory, or was read into it whole. Any thread. */
 void page_cache_set_short(struct page_cache *self, bool is_short);
 
+static inline bool page_cache_is_short(const struct page_cache *self)
+{
+    return atomic_load_explicit(&self->short_until, memory_order_relaxed) != 0;
+}
+
 /* Call it after each lookup. Updates *is_cold now and then. */
 void page_cache_note_lookup(struct page_cache *self, bool *is_cold);
 /* A client has used these bytes of the map, which are in memory now. */

@@ -37,10 +37,11 @@ struct files {
     struct base *base;     /* that it is a part of */
     struct sorted *sorted; /* NULL until a conversion begins */
     struct sorted_sizes sizes;
-    /* The base's read_lock guards the next four. */
+    /* The base's read_lock guards the next five. */
     struct sorted_list *current;    /* what readers see */
     struct sorted_list *committing; /* what LMDB may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
+    unsigned short_scans;           /* the applier's scans while memory was short */
     uint64_t reserved_for;          /* the most bytes that the applier has asked the reserve for */
     /* The applier tells the checkpointer. */
     _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need reserved */

@@ -2,6 +2,10 @@
 #include <stdlib.h>
 
 #include "actors/storage/base_private.h"
+#include "wire/base/hash.h"
+
+/* A seek reads a dozen pages in each run, so only one scan of so many reports them. */
+enum { TRACE_EVERY = 8 };
 
 /* --- the applier's thread --------------------------------------------------------------------- */
 
@@ -10,10 +14,17 @@ static const struct sorted_table *pairs_of(const struct base *self)
     return &self->files.current->tables[SORTED_PAIRS];
 }
 
-/* Returns false if the key has no pair. */
-static bool find(const struct base *self, struct span key, struct sorted_record *record)
+static void note_use(void *cache, struct span bytes)
 {
-    const enum wire_error error = sorted_table_find(pairs_of(self), key, record);
+    page_cache_note_use(cache, bytes);
+}
+
+/* Returns false if the key has no pair. */
+static bool find(struct base *self, struct span key, struct sorted_record *record)
+{
+    const struct sorted_lookup lookup = {
+        key, wire_hash(key), page_cache_is_short(&self->cache) ? note_use : NULL, &self->cache};
+    const enum wire_error error = sorted_table_look_up(pairs_of(self), &lookup, record);
     if (error == WIRE_DAMAGED)
         files_damaged(self);
     return error == WIRE_OK;
@@ -38,7 +49,6 @@ struct smr_weight files_weigh(void *base, struct span key)
     struct sorted_record record;
     if (!find(self, key, &record))
         return (struct smr_weight){0};
-    page_cache_note_use(&self->cache, record.key);
     return smr_weight_of(record.value, record.hash);
 }
 
@@ -84,6 +94,10 @@ static void scan_newest(struct scan *scan, struct sorted_walk walk)
     struct read_ahead ahead = {0};
     walk.read_ahead = look_ahead;
     walk.context = &ahead;
+    if (page_cache_is_short(&scan->base->cache) && ++files->short_scans % TRACE_EVERY == 0)
+        sorted_table_trace_seek(
+            pairs_of(scan->base),
+            &(struct sorted_lookup){walk.from, 0, note_use, &scan->base->cache});
     if (!sorted_scan(files->current, &walk,
                      &(struct sorted_visitor){scan->skip != NULL ? skip_pair : NULL, visit_pair,
                                               scan, &files->waste}))

@@ -12,6 +12,7 @@ enum {
     DELETES_BYTES = 1 << 20, /* of those, it never takes these unless it leaves fewer bytes */
     LAST_SHARE = 4, /* such a one also gets one such part of what is left of the merges' room */
     LAST_BYTES = 512 * 1024, /* no file takes these, since the commit needs some */
+    INODES_MIN = 32,         /* with fewer, free or reserved, it admits no writes */
 };
 
 static uint64_t less(uint64_t bytes, uint64_t taken)
@@ -34,6 +35,13 @@ static uint64_t with_reserve(const struct base *self)
     const uint64_t free_bytes = free_of(self);
     return free_bytes == UINT64_MAX ? free_bytes
                                     : free_bytes + atomic_load(&self->files.folder.reserved);
+}
+
+/* The last inodes are for the files of accepted writes, of deletes and of merges. */
+static bool lacks_inodes(const struct base *self)
+{
+    const unsigned reserved = atomic_load(&self->files.folder.inodes);
+    return reserved < INODES_MIN && disk_free_inodes(self->path) < INODES_MIN - reserved;
 }
 
 /* A conversion can wait, and leaves the tree what its checkpoints need. At a quota the free space is
@@ -83,9 +91,10 @@ struct smr_base_size files_size(void *base, uint64_t live_bytes)
 struct smr_base_space files_space(void *base, uint64_t bytes)
 {
     const struct base *self = base;
-    return (struct smr_base_space){.checkpoint_bytes = 2 * bytes,
-                                   .fresh_bytes = less(with_reserve(self), merge_room(self)),
-                                   .is_viewed = atomic_load(&self->files.is_viewed)};
+    return (struct smr_base_space){
+        .checkpoint_bytes = 2 * bytes,
+        .fresh_bytes = lacks_inodes(self) ? 0 : less(with_reserve(self), merge_room(self)),
+        .is_viewed = atomic_load(&self->files.is_viewed)};
 }
 
 static uint64_t in_steps(uint64_t bytes)
@@ -109,6 +118,7 @@ uint64_t files_reserve(void *base, uint64_t bytes)
     const uint64_t floor = FLOOR_BYTES + merge_room(self);
     const uint64_t accepted = less(bytes, WIRE_WINDOW_BYTES / 2) / STEP_BYTES * STEP_BYTES;
     atomic_store(&files->least_reserve, floor + accepted);
+    folder_reserve_inodes(folder);
     const bool is_given =
         files_refill_reserve(files) &&
         folder_reserve(folder, in_steps(floor + bytes), base_room_left_to_logs(&self->room));
@@ -124,6 +134,8 @@ uint64_t files_reserve(void *base, uint64_t bytes)
 void files_figures(const void *base, struct wire_writer *out)
 {
     const struct files *files = &((const struct base *)base)->files;
+    if (lacks_inodes(base))
+        wire_figure_number(out, "state.lacks_inodes", 1);
     wire_figure_number(out, "state.files", atomic_load(&files->file_count));
     wire_figure_number(out, "state.file_bytes", atomic_load(&files->file_bytes));
     wire_figure_number(out, "state.runs", atomic_load(&files->runs));

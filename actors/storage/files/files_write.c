@@ -63,7 +63,8 @@ static enum wire_error close_file(void *files, int handle, bool keeps)
  * applier. So freed space goes there at once, before another program finds it. */
 static void remove_file(void *files, uint64_t id)
 {
-    folder_remove(files, id);
+    if (!base_of(files)->is_sorted || !folder_keep_inode(files, id))
+        folder_remove(&((struct files *)files)->folder, id);
     files_refill_reserve(files);
 }
 
@@ -304,14 +305,14 @@ void files_unstage(void *base)
 
 /* --- between them ----------------------------------------------------------------------------- */
 
-/* Returns true if scans have passed dead records since the last call. */
+/* Returns true if scans have passed dead records since the last call, or paid for a merge. */
 static bool take_waste(struct base *self)
 {
     struct files *files = &self->files;
     pthread_mutex_lock(&self->read_lock);
-    const bool has_grown = files->waste.dead != files->dead_seen || files->waste.to.size > 0;
+    const bool has_grown =
+        sorted_take_waste(files->sorted, &files->waste) || files->waste.dead != files->dead_seen;
     files->dead_seen = files->waste.dead;
-    sorted_take_waste(files->sorted, &files->waste);
     pthread_mutex_unlock(&self->read_lock);
     return has_grown;
 }

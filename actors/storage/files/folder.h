@@ -2,8 +2,9 @@
  *
  *     <backer_path>/state/   0123456789abcdef.sorted   actors/storage/sorted/README.md
  *                            reserve                   allocated space, and no data
+ *                            reserve.0, reserve.1 ...  empty files, each of which holds an inode
  *
- * A write takes its space from the reserve if the disk is short. So checkpoints and merges go on after
+ * A write takes its space from the reserve if the disk is short, and a new file takes its inode. So checkpoints and merges go on after
  * another program has filled the disk, and deletes can free space.
  *
  * Functions with a `void *` are those of struct sorted_disk_ops, for a pointer to the folder. Thread:
@@ -16,7 +17,10 @@
 #include "actors/storage/records/read_ahead.h"
 #include "actors/storage/sorted/disk.h"
 
-enum { FOLDER_NAME_BYTES = 24 };
+enum {
+    FOLDER_NAME_BYTES = 24,
+    FOLDER_INODES = 48, /* that the reserve holds */
+};
 
 struct folder {
     const char *path;          /* of the directory, when it was opened */
@@ -24,7 +28,8 @@ struct folder {
     bool has_new_names;        /* they are not durable yet */
     struct read_ahead ahead;   /* of long reads */
     pthread_mutex_t lock;      /* held while the reserve changes */
-    _Atomic uint64_t reserved; /* its bytes */
+    _Atomic uint64_t reserved; /* its bytes, as far as they are allocated */
+    _Atomic unsigned inodes;   /* its empty files, which are numbered from 0 */
 };
 
 /* path: it must outlive the folder. Changes nothing. Returns 0 or an errno; close it in any case. */
@@ -56,6 +61,10 @@ void folder_read_ahead(void *folder, struct span bytes);
 /* Makes the names of new files durable. */
 enum wire_error folder_flush(struct folder *self);
 
+/* Lets the reserve grow to all its inodes, once the disk has fewer than a million. Any thread. */
+void folder_reserve_inodes(struct folder *self);
+/* If the reserve lacks an inode, it empties that sorted file and keeps it. Returns true then. */
+bool folder_keep_inode(struct folder *self, uint64_t id);
 /* Lets the reserve grow to so many bytes, but leaves `left_bytes` of the disk free. Returns false if the
  * file system has refused space that it calls free, as it does at a quota. Any thread. */
 bool folder_reserve(struct folder *self, uint64_t bytes, uint64_t left_bytes);

@@ -34,6 +34,11 @@ void read_ahead_value(struct span bytes)
         advise(bytes.data, bytes.size);
 }
 
+void read_ahead_whole(struct span map)
+{
+    madvise((void *)(uintptr_t)map.data, map.size, MADV_SEQUENTIAL);
+}
+
 void read_ahead_wait(struct span bytes)
 {
     const size_t first = PAGE_BYTES_MIN - (uintptr_t)bytes.data % PAGE_BYTES_MIN;

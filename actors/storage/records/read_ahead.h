@@ -11,6 +11,8 @@
 
 /* Call it before reading all of these bytes. */
 void read_ahead_value(struct span bytes);
+/* This map of a file will be read from front to back, so the kernel may read ahead by itself. */
+void read_ahead_whole(struct span map);
 /* Waits for the page of the first of these bytes, and asks for the other pages. */
 void read_ahead_wait(struct span bytes);
 

@@ -20,22 +20,46 @@ static size_t count_before(const struct sorted_run *run, struct span key, bool a
     return low;
 }
 
+/* Returns the slice whose keys include that one, or NULL. */
+static const struct sorted_slice *slice_with(const struct sorted_run *run, struct span key)
+{
+    const size_t at = count_before(run, key, false);
+    return at < run->count && span_compare(run->slices[at].first_key, key) <= 0 ? &run->slices[at]
+                                                                                : NULL;
+}
+
 /* It first asks for the buckets of all runs, so that the processor's cache misses overlap. */
-enum wire_error sorted_table_find(const struct sorted_table *self, struct span key,
-                                  struct sorted_record *record)
+enum wire_error sorted_table_look_up(const struct sorted_table *self,
+                                     const struct sorted_lookup *lookup,
+                                     struct sorted_record *record)
 {
     const struct sorted_slice *slices[SORTED_RUNS_MAX];
-    const uint64_t hash = wire_hash(key);
     size_t count = 0;
     for (const struct sorted_run *run = self->runs; run < self->runs + self->count; run++) {
-        const size_t at = count_before(run, key, false);
-        if (at < run->count && span_compare(run->slices[at].first_key, key) <= 0)
-            sorted_slice_prefetch(slices[count++] = &run->slices[at], hash);
+        slices[count] = slice_with(run, lookup->key);
+        if (slices[count] != NULL)
+            sorted_slice_prefetch(slices[count++], lookup->hash);
     }
     enum wire_error error = WIRE_NOT_FOUND;
     while (count > 0 && error == WIRE_NOT_FOUND)
-        error = sorted_slice_find(slices[--count], key, hash, record);
+        error = sorted_slice_find(slices[--count], lookup, record);
     return error == WIRE_OK && record->value.size == 0 ? WIRE_NOT_FOUND : error;
+}
+
+enum wire_error sorted_table_find(const struct sorted_table *self, struct span key,
+                                  struct sorted_record *record)
+{
+    return sorted_table_look_up(self, &(struct sorted_lookup){.key = key, .hash = wire_hash(key)},
+                                record);
+}
+
+void sorted_table_trace_seek(const struct sorted_table *self, const struct sorted_lookup *lookup)
+{
+    for (const struct sorted_run *run = self->runs; run < self->runs + self->count; run++) {
+        const struct sorted_slice *slice = slice_with(run, lookup->key);
+        if (slice != NULL)
+            sorted_slice_trace_seek(slice, lookup);
+    }
 }
 
 /* --- one run ---------------------------------------------------------------------------------- */
@@ -73,11 +97,18 @@ static enum wire_error go_back(struct sorted_source *source)
     return read_at(source, source->slice->last);
 }
 
-static enum wire_error go_forward(struct sorted_source *source, bool checks_index)
+static bool has_sound_index(const struct sorted_file *file, const struct sorted_walk *walk)
+{
+    if (walk->read_ahead != NULL)
+        walk->read_ahead(walk->context, sorted_file_index(file));
+    return sorted_file_has_sound_index(file);
+}
+
+static enum wire_error go_forward(struct sorted_source *source, const struct sorted_walk *walk)
 {
     if (source->record.offset < source->slice->last)
         return read_at(source, source->record.end);
-    if (checks_index && !sorted_file_has_sound_index(source->slice->file))
+    if (walk->checks_index && !has_sound_index(source->slice->file, walk))
         return WIRE_DAMAGED;
     if (++source->slice == source->run->slices + source->run->count)
         return WIRE_NOT_FOUND;
@@ -134,8 +165,7 @@ void sorted_cursor_open(struct sorted_cursor *self, const struct sorted_run *run
 static void advance(struct sorted_cursor *self)
 {
     struct sorted_source *top = self->heap[0];
-    const enum wire_error error =
-        self->walk.reverse ? go_back(top) : go_forward(top, self->walk.checks_index);
+    const enum wire_error error = self->walk.reverse ? go_back(top) : go_forward(top, &self->walk);
     if (error == WIRE_OK) {
         __builtin_prefetch(top->record.value.data + top->record.value.size);
         if (self->walk.read_ahead != NULL)

@@ -8,6 +8,12 @@
 /* Finds the key's pair. WIRE_NOT_FOUND: it has none, or a tombstone. Else WIRE_OK or WIRE_DAMAGED. */
 enum wire_error sorted_table_find(const struct sorted_table *self, struct span key,
                                   struct sorted_record *record);
+/* Likewise, for a caller that wants to hear what the search reads. */
+enum wire_error sorted_table_look_up(const struct sorted_table *self,
+                                     const struct sorted_lookup *lookup,
+                                     struct sorted_record *record);
+/* Tells the lookup what a cursor reads of the indexes when it is opened at that key. */
+void sorted_table_trace_seek(const struct sorted_table *self, const struct sorted_lookup *lookup);
 
 /* A position in one run. */
 struct sorted_source {
@@ -23,7 +29,7 @@ struct sorted_walk {
     bool reverse;     /* the keys descend */
     bool
         checks_index; /* verifies the indexes of each file that it has read to the end of a slice */
-    /* Hears of each key, and of each large value before it is read. May be NULL. */
+    /* Hears of each key, and of each large value or index before it is read. May be NULL. */
     void (*read_ahead)(void *context, struct span bytes);
     void *context; /* for it */
 };

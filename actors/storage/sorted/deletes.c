@@ -1,8 +1,19 @@
 /* A checkpoint's deletes. Where many of them remove all keys of a range, it cuts that range out of the
  * older runs, and writes no tombstones. That needs no disk space, frees the records at once, and leaves
- * nothing for scans to pass. It judges the deletes in blocks of `cut_keys`. */
+ * nothing for scans to pass. It judges the deletes in blocks. */
 #include "actors/storage/sorted/sorted_private.h"
 #include "smr/machine.h"
+
+enum { SLICES_A_KEY = 4 };
+
+/* A cut copies the list, and may add a slice to each run. So the longer the list is, the more keys a cut
+ * must remove. A short disk needs each cut, since tombstones take room. */
+static bool is_block_full(const struct sorted *self)
+{
+    const size_t count = self->deletes.count;
+    return count % self->sizes.cut_keys == 0 &&
+           (count >= self->list->count / SLICES_A_KEY || sorted_is_short(self));
+}
 
 static struct span next_key(struct wire_reader *keys)
 {
@@ -58,7 +69,8 @@ void sorted_deletes_add(struct sorted *self, struct span key)
 {
     struct sorted_deletes *deletes = &self->deletes;
     wire_write_bin(&deletes->keys, key);
-    if (++deletes->count < self->sizes.cut_keys)
+    deletes->count++;
+    if (!is_block_full(self))
         return;
     if (deletes->from.size == 0 || !removes_all(self, sorted_key_span(&deletes->to), true, key)) {
         struct wire_reader keys = wire_reader_of(wire_writer_span(&deletes->keys));

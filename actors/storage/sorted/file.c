@@ -49,12 +49,15 @@ bool sorted_file_open(struct sorted_file *self)
     return true;
 }
 
-bool sorted_file_has_sound_index(const struct sorted_file *self)
+struct span sorted_file_index(const struct sorted_file *self)
 {
     const size_t begin = self->footer.record_bytes;
-    const struct span index =
-        span_of(self->bytes.data + begin, self->bytes.size - FOOTER_BYTES - begin);
-    return wire_hash_seeded(index, self->id) == self->footer.index_sum;
+    return span_of(self->bytes.data + begin, self->bytes.size - FOOTER_BYTES - begin);
+}
+
+bool sorted_file_has_sound_index(const struct sorted_file *self)
+{
+    return wire_hash_seeded(sorted_file_index(self), self->id) == self->footer.index_sum;
 }
 
 bool sorted_file_read(const struct sorted_file *self, uint32_t offset, struct sorted_record *record)
@@ -86,11 +89,17 @@ bool sorted_record_is_sound(const struct sorted_record *self)
            smr_pair_hash(self->key, self->value) == self->hash;
 }
 
+static void tell(const struct sorted_lookup *lookup, const uint8_t *from, size_t bytes)
+{
+    if (lookup->has_read != NULL)
+        lookup->has_read(lookup->context, span_of(from, bytes));
+}
+
 /* --- the ordered index ------------------------------------------------------------------------ */
 
 /* Returns the offset of the last fence whose key is not above that one, or 0. Damage makes it return
  * any number, so the caller verifies the record there. */
-static uint32_t fence_before(const struct sorted_file *self, struct span key)
+static uint32_t fence_before(const struct sorted_file *self, const struct sorted_lookup *lookup)
 {
     const uint8_t *fences = self->bytes.data + fences_at(&self->footer);
     const uint8_t *keys = self->bytes.data + fence_keys_at(&self->footer);
@@ -103,7 +112,9 @@ static uint32_t fence_before(const struct sorted_file *self, struct span key)
         const size_t end = wire_get_u32(fence + FENCE_KEY_END);
         if (begin > end || end > key_bytes)
             return UINT32_MAX;
-        if (span_compare(span_of(keys + begin, end - begin), key) > 0) {
+        tell(lookup, fence, FENCE_BYTES);
+        tell(lookup, keys + begin, end - begin);
+        if (span_compare(span_of(keys + begin, end - begin), lookup->key) > 0) {
             high = middle;
         } else {
             offset = wire_get_u32(fence + FENCE_OFFSET);
@@ -113,6 +124,13 @@ static uint32_t fence_before(const struct sorted_file *self, struct span key)
     return offset;
 }
 
+void sorted_slice_trace_seek(const struct sorted_slice *self, const struct sorted_lookup *lookup)
+{
+    const uint32_t offset = fence_before(self->file, lookup);
+    if (offset >= self->begin && offset <= self->last)
+        tell(lookup, self->file->bytes.data + offset, SORTED_HEADER_BYTES);
+}
+
 /* The walk begins at a verified record that is not above the key, and each record leads to the next.
  * So it passes no record unseen, whatever the fences hold. */
 enum wire_error sorted_slice_seek(const struct sorted_slice *self, struct span key, bool after,
@@ -120,7 +138,9 @@ enum wire_error sorted_slice_seek(const struct sorted_slice *self, struct span k
 {
     if (span_compare(self->last_key, key) < (int)after)
         return WIRE_NOT_FOUND;
-    uint32_t offset = span_compare(key, self->first_key) <= 0 ? 0 : fence_before(self->file, key);
+    uint32_t offset = span_compare(key, self->first_key) <= 0
+                          ? 0
+                          : fence_before(self->file, &(struct sorted_lookup){.key = key});
     offset = offset > self->begin ? offset : self->begin;
     if (offset > self->last || !sorted_file_read(self->file, offset, record) ||
         (offset > self->begin && span_compare(record->key, key) > 0))
@@ -157,10 +177,13 @@ void sorted_slice_prefetch(const struct sorted_slice *self, uint64_t hash)
 }
 
 /* Returns WIRE_FULL if the bucket lacks the key and has no empty place. */
-static enum wire_error find_in_bucket(const struct sorted_slice *self, uint64_t at, struct span key,
-                                      uint16_t tag, struct sorted_record *record)
+static enum wire_error find_in_bucket(const struct sorted_slice *self, uint64_t at,
+                                      const struct sorted_lookup *lookup,
+                                      struct sorted_record *record)
 {
     const uint8_t *bucket = self->file->bytes.data + at;
+    const uint16_t tag = format_tag(lookup->hash);
+    tell(lookup, bucket, BUCKET_BYTES);
     if (format_sum(span_of(bucket, BUCKET_BYTES), self->file->id, at) !=
         wire_get_u32(bucket + BUCKET_SUM))
         return WIRE_DAMAGED;
@@ -172,21 +195,24 @@ static enum wire_error find_in_bucket(const struct sorted_slice *self, uint64_t 
             continue;
         if (!sorted_file_read(self->file, offset, record))
             return WIRE_DAMAGED;
-        if (span_equal(record->key, key))
+        tell(lookup, self->file->bytes.data + offset,
+             format_head_bytes(record->key.size, record->value.size));
+        if (span_equal(record->key, lookup->key))
             return WIRE_OK;
     }
     return wire_get_u32(bucket + BUCKET_BYTES - 4) == UINT32_MAX ? WIRE_NOT_FOUND : WIRE_FULL;
 }
 
 /* Keys that share their hash only cost a search of the fences. */
-enum wire_error sorted_slice_find(const struct sorted_slice *self, struct span key, uint64_t hash,
-                                  struct sorted_record *record)
+enum wire_error sorted_slice_find(const struct sorted_slice *self,
+                                  const struct sorted_lookup *lookup, struct sorted_record *record)
 {
+    const struct span key = lookup->key;
     const struct sorted_footer *footer = &self->file->footer;
     enum wire_error error = WIRE_FULL;
     for (unsigned probe = 0; probe < BUCKET_PROBES && footer->buckets > 0 && error == WIRE_FULL;
          probe++)
-        error = find_in_bucket(self, bucket_at(footer, hash, probe), key, format_tag(hash), record);
+        error = find_in_bucket(self, bucket_at(footer, lookup->hash, probe), lookup, record);
     if (error != WIRE_FULL)
         return error;
     error = sorted_slice_seek(self, key, false, record);

@@ -76,7 +76,9 @@ struct sorted_slice {
 
 /* Reads the footer of the file's bytes. Returns false if it is damaged, or the file is cut short. */
 bool sorted_file_open(struct sorted_file *self);
-/* Verifies both indexes whole. */
+/* Returns the bytes of both indexes. */
+struct span sorted_file_index(const struct sorted_file *self);
+/* Verifies them whole. */
 bool sorted_file_has_sound_index(const struct sorted_file *self);
 /* Returns false if no sound record begins at that offset. */
 bool sorted_file_read(const struct sorted_file *self, uint32_t offset,
@@ -84,14 +86,25 @@ bool sorted_file_read(const struct sorted_file *self, uint32_t offset,
 /* Verifies the whole value. */
 bool sorted_record_is_sound(const struct sorted_record *self);
 
-/* hash: wire_hash of the key, which sorted_slice_find will soon get. */
+/* A search for one key. */
+struct sorted_lookup {
+    struct span key;
+    uint64_t hash; /* wire_hash of the key */
+    /* Hears of each part of an index, and each record's head, that the search reads. May be NULL. */
+    void (*has_read)(void *context, struct span bytes);
+    void *context; /* for it */
+};
+
+/* hash: of the lookup that sorted_slice_find will soon get. */
 void sorted_slice_prefetch(const struct sorted_slice *self, uint64_t hash);
 /* Finds the record with that key. */
-enum wire_error sorted_slice_find(const struct sorted_slice *self, struct span key, uint64_t hash,
-                                  struct sorted_record *record);
+enum wire_error sorted_slice_find(const struct sorted_slice *self,
+                                  const struct sorted_lookup *lookup, struct sorted_record *record);
 /* Finds the first record from that key on, or behind it if `after`. */
 enum wire_error sorted_slice_seek(const struct sorted_slice *self, struct span key, bool after,
                                   struct sorted_record *record);
+/* Only tells the lookup what such a seek reads of the ordered index. */
+void sorted_slice_trace_seek(const struct sorted_slice *self, const struct sorted_lookup *lookup);
 /* Finds the last record up to that key, or before it if `before`. */
 enum wire_error sorted_slice_seek_back(const struct sorted_slice *self, struct span key,
                                        bool before, struct sorted_record *record);

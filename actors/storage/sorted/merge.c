@@ -26,7 +26,8 @@ struct sorted_merge *sorted_merge_push(struct sorted *self, enum sorted_table_na
     struct sorted_merges *merges = &self->merges[table];
     assert(merges->count < SORTED_MERGES_MAX);
     struct sorted_merge *merge = &merges->stack[merges->count++];
-    *merge = (struct sorted_merge){.runs = runs, .checkpoints = self->checkpoints};
+    *merge =
+        (struct sorted_merge){.runs = runs, .age = runs.oldest, .checkpoints = self->checkpoints};
     return merge;
 }
 
@@ -74,7 +75,7 @@ static enum wire_error commit(struct sorted *self, enum sorted_table_name table,
 {
     struct sorted_area area = {table, merge->runs.oldest, merge->runs.newest,
                                sorted_key_span(&merge->first), sorted_key_span(&merge->next)};
-    if (area.from.size == 0 && (moved == NULL || moved->age == area.oldest))
+    if (area.from.size == 0 && (moved == NULL || moved->age == merge->age))
         return WIRE_OK;
     if (area.from.size == 0)
         area.from = moved->first_key;
@@ -89,7 +90,7 @@ static enum wire_error commit(struct sorted *self, enum sorted_table_name table,
     }
     if (moved != NULL) {
         struct sorted_slice slice = *moved;
-        slice.age = area.oldest;
+        slice.age = merge->age;
         sorted_draft_add(&draft, &slice);
     }
     return sorted_publish(self, &draft, span_of(NULL, 0));
@@ -169,7 +170,7 @@ static void begin_output(const struct sorted *self, const struct step *step, str
     merge->output =
         (struct sorted_output){.table = step->table,
                                .need = SORTED_MERGE,
-                               .age = merge->runs.oldest,
+                               .age = merge->age,
                                .newest = merge->runs.newest,
                                .origin = origins[step->table],
                                .file_bytes = share < step->file_bytes ? share : step->file_bytes};
@@ -188,6 +189,7 @@ static struct span copy(struct sorted *self, struct step *step)
     if (record.value.size > 0 || merge->runs.oldest > 0) {
         sorted_output_add(self, &merge->output, record.key, record.value, record.hash);
         self->merged_bytes += record.end - record.offset;
+        self->credit_bytes -= merge->spends_credit ? record.end - record.offset : 0;
     }
     sorted_cursor_next(&step->cursor);
     const uint64_t bytes =

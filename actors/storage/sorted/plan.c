@@ -2,11 +2,15 @@
 
 enum {
     FILES_A_TABLE = 16,
-    DISK_SHARE = 4,       /* dead bytes may take one such part of the free disk space */
-    BYTES_A_SEEK = 1024,  /* a merge writes so many bytes in the time of one seek */
-    FAN_IN = 5,           /* so many runs of one size are merged */
-    RUNS_MANY = 14,       /* from so many runs on, two of one size are */
-    POOR_SLICES_MIN = 64, /* fewer are not worth a merge */
+    DISK_SHARE = 4,      /* dead bytes may take one such part of the free disk space */
+    BYTES_A_SEEK = 1024, /* a merge writes so many bytes in the time of one seek */
+    FAN_IN = 5,          /* so many runs of one size are merged */
+    RUNS_MANY = 14,      /* from so many runs on, two of one size are */
+    GOOD_SHARE = 4,      /* a slice of such a part of a file's size is large enough */
+    FRAGMENTS_MIN = 16,  /* fewer small slices are not worth a merge */
+    NARROW_SHARE =
+        16,        /* scans that begin within such a part of a slice are polling one range, ... */
+    POLLS_MIN = 4, /* ... if they are so many */
 };
 
 static uint64_t smaller(uint64_t one, uint64_t other)
@@ -52,7 +56,8 @@ bool sorted_plan_is_good(const struct sorted_slice *slice, uint64_t file_bytes)
 {
     const struct sorted_footer *footer = &slice->file->footer;
     return slice->end - slice->begin == footer->record_bytes &&
-           (footer->record_bytes >= file_bytes / 4 || footer->records >= SORTED_RECORDS_MAX / 4);
+           (footer->record_bytes >= file_bytes / GOOD_SHARE ||
+            footer->records >= SORTED_RECORDS_MAX / GOOD_SHARE);
 }
 
 uint64_t sorted_plan_live_bytes(const struct sorted_table *table)
@@ -71,39 +76,21 @@ uint64_t sorted_plan_live_bytes(const struct sorted_table *table)
 
 /* --- all runs --------------------------------------------------------------------------------- */
 
-/* A merge leaves at most one poor slice between two good ones. */
-static bool is_fragmented(const struct sorted_table *table, uint64_t file_bytes)
-{
-    size_t good = 0;
-    size_t all = 0;
-    for (const struct sorted_run *run = table->runs; run < table->runs + table->count; run++) {
-        all += run->count;
-        for (size_t i = 0; i < run->count; i++)
-            good += sorted_plan_is_good(&run->slices[i], file_bytes);
-    }
-    return all - good > POOR_SLICES_MIN + 2 * good;
-}
-
 /* A merge's result needs room of its own as long as a view keeps the old files. */
 static bool must_spare_oldest(const struct sorted_demand *demand)
 {
     return demand->is_viewed && demand->room / DISK_SHARE < demand->live_bytes;
 }
 
-/* A merge that is short of room writes small files, so it cannot cure fragmentation. */
+/* It copies at most the live bytes. So on an ample disk it writes no more than it frees. */
 bool sorted_plan_all(const struct sorted_table *table, const struct sorted_demand *demand,
                      const struct sorted_sizes *sizes)
 {
     const uint64_t live = demand->live_bytes;
-    const uint64_t file_bytes = sorted_plan_file_bytes(live, sizes);
-    if (must_spare_oldest(demand))
-        return false;
     if (!demand->is_merged &&
         table->bytes >= live + sorted_plan_dead_bytes_max(live, demand->room, sizes))
-        return true;
-    if (table->count > 1 && demand->seeks >= larger(table->bytes, sizes->step_bytes) / BYTES_A_SEEK)
-        return true;
-    return demand->room / DISK_SHARE >= file_bytes && is_fragmented(table, file_bytes);
+        return !must_spare_oldest(demand);
+    return false;
 }
 
 /* --- the newest runs -------------------------------------------------------------------------- */
@@ -140,4 +127,96 @@ bool sorted_plan_newest(const struct sorted_table *table, const struct sorted_de
     choice->newest = table->runs[table->count - 1].slices->age;
     choice->oldest = oldest == 0 && demand->first_free == 0 ? 0 : table->runs[oldest].slices->age;
     return true;
+}
+
+/* --- ranges of keys --------------------------------------------------------------------------- */
+
+/* A merge that is short of room writes small files, and would only make fragments. */
+bool sorted_plan_may_tidy(const struct sorted_demand *demand, const struct sorted_sizes *sizes)
+{
+    return !must_spare_oldest(demand) &&
+           demand->room / DISK_SHARE >= sorted_plan_file_bytes(demand->live_bytes, sizes);
+}
+
+static uint64_t bytes_of(const struct sorted_slice *slice)
+{
+    return slice->end - slice->begin;
+}
+
+/* Returns how many small slices from that one on fit into one file. */
+static size_t count_fragments(const struct sorted_run *run, size_t first, uint64_t file_bytes)
+{
+    uint64_t bytes = 0;
+    uint64_t records = 0;
+    size_t end = first;
+    for (; end < run->count; end++) {
+        const struct sorted_slice *slice = &run->slices[end];
+        const struct sorted_footer *footer = &slice->file->footer;
+        bytes += bytes_of(slice);
+        records += bytes_of(slice) * footer->records / footer->record_bytes;
+        if (bytes_of(slice) >= file_bytes / GOOD_SHARE || bytes > file_bytes ||
+            records > SORTED_RECORDS_MAX)
+            break;
+    }
+    return end - first;
+}
+
+/* It takes the file's worth with the most slices, which shortens the list most. */
+bool sorted_plan_fragments(const struct sorted_table *table, const struct sorted_demand *demand,
+                           const struct sorted_sizes *sizes, struct sorted_range *range)
+{
+    const uint64_t file_bytes = sorted_plan_file_bytes(demand->live_bytes, sizes);
+    size_t most = 0;
+    for (const struct sorted_run *run = table->runs; run < table->runs + table->count; run++) {
+        for (size_t first = 0, count; first<run->count; first += count> 0 ? count : 1) {
+            count = count_fragments(run, first, file_bytes);
+            if (count <= most)
+                continue;
+            most = count;
+            *range = (struct sorted_range){run == table->runs ? 0 : run->slices->age,
+                                           run->slices[first].first_key,
+                                           run->slices[first + count - 1].last_key};
+        }
+    }
+    return most >= FRAGMENTS_MIN;
+}
+
+bool sorted_plan_is_paid(const struct sorted_seeks *seeks, const struct sorted_sizes *sizes)
+{
+    return seeks->count > larger(seeks->bytes, sizes->step_bytes) / BYTES_A_SEEK;
+}
+
+/* Takes one more record on each side, since a scan's first key may lie between two records. Damage
+ * leaves the range wider, and the merge reports it. */
+static void narrow(struct sorted_range *range, const struct sorted_slice *slice,
+                   const struct sorted_seeks *seeks)
+{
+    struct sorted_record record;
+    if (seeks->low > slice->begin && sorted_file_read(slice->file, seeks->low, &record) &&
+        sorted_file_read(slice->file, record.previous, &record))
+        range->from = record.key;
+    if (seeks->high < slice->last && sorted_file_read(slice->file, seeks->high, &record) &&
+        sorted_file_read(slice->file, record.end, &record))
+        range->to = record.key;
+}
+
+/* Scans all over the slice get all of it merged, so that no fragments remain. */
+bool sorted_plan_seeks(const struct sorted_table *table, const struct sorted_seeks *seeks,
+                       struct sorted_range *range)
+{
+    for (const struct sorted_run *run = table->runs; run < table->runs + table->count; run++) {
+        for (const struct sorted_slice *slice = run->slices; slice < run->slices + run->count;
+             slice++) {
+            if (slice->file->id != seeks->file || seeks->low < slice->begin ||
+                seeks->high > slice->last)
+                continue;
+            *range = (struct sorted_range){run == table->runs ? 0 : slice->age, slice->first_key,
+                                           slice->last_key};
+            if (seeks->scans >= POLLS_MIN &&
+                seeks->high - seeks->low < bytes_of(slice) / NARROW_SHARE)
+                narrow(range, slice, seeks);
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,8 +1,9 @@
-/* Chooses merges (README.md). It looks only at the sizes of runs and slices. Pure. Thread: any. */
+/* Chooses merges (README.md). It looks at the sizes of runs and slices, and at a few keys. Pure.
+ * Thread: any. */
 #ifndef MADKV_SORTED_PLAN_H
 #define MADKV_SORTED_PLAN_H
 
-#include "actors/storage/sorted/list.h"
+#include "actors/storage/sorted/scan.h"
 
 /* Tests make them small. */
 struct sorted_sizes {
@@ -18,7 +19,6 @@ struct sorted_sizes {
 struct sorted_demand {
     uint64_t live_bytes; /* that the table's records would take after a merge of all runs */
     uint64_t room;       /* on the disk, for optional writes */
-    uint64_t seeks;      /* into more than one run, which scans have made since such a merge */
     uint64_t first_free; /* runs of lower ages are being merged */
     bool is_merged;      /* no checkpoint has followed the last merge of all runs */
     bool is_viewed;      /* a view keeps the files, so a merge frees no space */
@@ -31,12 +31,29 @@ struct sorted_choice {
     uint64_t newest;
 };
 
+/* A range of keys to merge, in one run and all newer ones. */
+struct sorted_range {
+    uint64_t oldest;  /* the age of that run, as in struct sorted_choice */
+    struct span from; /* the keys, ... */
+    struct span to;   /* ... both included; they are valid as long as the list is */
+};
+
 /* Returns true if a merge of all runs is due. It goes before the merges under way. */
 bool sorted_plan_all(const struct sorted_table *table, const struct sorted_demand *demand,
                      const struct sorted_sizes *sizes);
 /* Returns true if a merge of the newest runs is due, and chooses them. */
 bool sorted_plan_newest(const struct sorted_table *table, const struct sorted_demand *demand,
                         const struct sorted_sizes *sizes, struct sorted_choice *choice);
+/* Returns true if many small slices lie side by side, and chooses their keys. */
+bool sorted_plan_fragments(const struct sorted_table *table, const struct sorted_demand *demand,
+                           const struct sorted_sizes *sizes, struct sorted_range *range);
+/* Returns true if the seeks have taken as long as a merge of their slice does. */
+bool sorted_plan_is_paid(const struct sorted_seeks *seeks, const struct sorted_sizes *sizes);
+/* Chooses the keys at which those seeks were made. Returns false if their slice has gone. */
+bool sorted_plan_seeks(const struct sorted_table *table, const struct sorted_seeks *seeks,
+                       struct sorted_range *range);
+/* Returns true if the disk has room for merges that free no space. */
+bool sorted_plan_may_tidy(const struct sorted_demand *demand, const struct sorted_sizes *sizes);
 
 /* Returns how many dead bytes a table may have: those of replaced records and of tombstones. */
 uint64_t sorted_plan_dead_bytes_max(uint64_t live_bytes, uint64_t room,

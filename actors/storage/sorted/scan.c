@@ -6,6 +6,7 @@ enum {
     /* A merge of a few keys takes as long as to pass so many dead records, ... */
     MERGE_DEAD = 16 * 1024,
     BYTES_A_DEAD = 64, /* ... and one more for so many live bytes between them */
+    MANY_DEAD = 64,    /* so many are worth the slices that their merge splits */
 };
 
 /* The dead records of one scan. */
@@ -37,7 +38,36 @@ static void add_waste(struct sorted_waste *waste, const struct dead *dead, bool 
         return;
     sorted_key_set(&waste->from, reverse ? dead->last : dead->first);
     sorted_key_set(&waste->to, reverse ? dead->first : dead->last);
+    waste->is_mostly_live = dead->count < MANY_DEAD + dead->inner_bytes / BYTES_A_DEAD;
     waste->dead = 0;
+}
+
+/* The cursor has just been opened. At the edge of a slice it has found its record without a search. */
+static void add_seeks(struct sorted_seeks *seeks, const struct sorted_cursor *cursor)
+{
+    const struct sorted_source *oldest = NULL;
+    uint64_t count = 0;
+    for (size_t i = 0; i < cursor->count; i++) {
+        const struct sorted_source *source = cursor->heap[i];
+        const struct sorted_slice *slice = source->slice;
+        if (source->record.offset == (cursor->walk.reverse ? slice->last : slice->begin))
+            continue;
+        count++;
+        oldest = oldest == NULL || source->run < oldest->run ? source : oldest;
+    }
+    if (count < 2)
+        return;
+    const struct sorted_slice *slice = oldest->slice;
+    const uint32_t at = oldest->record.offset;
+    if (seeks->count == 0)
+        *seeks = (struct sorted_seeks){0, slice->file->id, slice->end - slice->begin, 0, at, at};
+    seeks->count += count - 1;
+    if (slice->file->id == seeks->file && slice->begin <= seeks->low &&
+        seeks->high <= slice->last) {
+        seeks->scans++;
+        seeks->low = at < seeks->low ? at : seeks->low;
+        seeks->high = at > seeks->high ? at : seeks->high;
+    }
 }
 
 /* Asks the caller about a removed key: many of them may lie behind its range. */
@@ -55,6 +85,8 @@ bool sorted_scan(const struct sorted_list *list, const struct sorted_walk *walk,
     struct dead dead = {0};
     unsigned tombstones = 0;
     sorted_cursor_open(&cursor, table->runs, table->count, walk);
+    if (visitor->waste != NULL && cursor.count > 1)
+        add_seeks(&visitor->waste->seeks, &cursor);
     while (sorted_cursor_record(&cursor) != NULL) {
         const struct sorted_record record = *sorted_cursor_record(&cursor);
         const uint64_t replaced = cursor.replaced;
@@ -69,10 +101,8 @@ bool sorted_scan(const struct sorted_list *list, const struct sorted_walk *walk,
         sorted_cursor_next(&cursor);
         add_dead(&dead, &record, cursor.replaced - replaced + (record.value.size == 0));
     }
-    if (visitor->waste != NULL && table->count > 0) {
-        visitor->waste->seeks += table->count - 1;
+    if (visitor->waste != NULL)
         add_waste(visitor->waste, &dead, walk->reverse);
-    }
     return !cursor.is_damaged;
 }
 

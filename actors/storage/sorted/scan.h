@@ -6,12 +6,24 @@
 #include "actors/storage/sorted/cursor.h"
 #include "smr/base.h"
 
+/* The searches that scans have made in more than one run. The first such scan chooses a slice, the
+ * oldest that it has searched. So slices are chosen about as often as they waste time. */
+struct sorted_seeks {
+    uint64_t count; /* of the searches beyond each scan's first one; 0: no slice is chosen */
+    uint64_t file;  /* the id of the slice's file */
+    uint32_t bytes; /* of the slice's records */
+    uint32_t scans; /* that have begun in the slice, ... */
+    uint32_t low;   /* ... between the records at this offset ... */
+    uint32_t high;  /* ... and at this one */
+};
+
 /* That work, over many scans. Zero-initialised: there was none. */
 struct sorted_waste {
-    uint64_t seeks;         /* into runs beyond the first */
-    uint64_t dead;          /* tombstones and replaced records that they have passed ... */
+    struct sorted_seeks seeks;
+    uint64_t dead;          /* tombstones and replaced records that scans have passed ... */
     struct sorted_key from; /* ... since a scan paid for a merge of these keys, ... */
     struct sorted_key to;   /* ... both included; no bytes: none has */
+    bool is_mostly_live;    /* that merge has little to drop, or much to copy */
 };
 
 struct sorted_visitor {

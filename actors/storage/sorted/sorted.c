@@ -79,6 +79,7 @@ enum wire_error sorted_open(const struct sorted_config *config, struct span stor
         return error;
     }
     sorted_adopt(self, sorted_list_make(&draft));
+    sorted_add_credit(self, self->list->tables[SORTED_PAIRS].bytes);
     *opened = self;
     return WIRE_OK;
 }
@@ -205,7 +206,12 @@ enum wire_error sorted_stage_commit(struct sorted *self, struct span mark)
     draft.facts.staged = self->contents;
     draft.facts.mark = mark;
     draft.facts.has_staged_ttl = self->has_ttl;
-    return finish(self, sorted_output_end(self, &self->change, &draft), &draft, span_of(NULL, 0));
+    const uint64_t before = self->is_afresh ? 0 : self->list->tables[SORTED_STAGED].bytes;
+    const enum wire_error error =
+        finish(self, sorted_output_end(self, &self->change, &draft), &draft, span_of(NULL, 0));
+    if (error == WIRE_OK)
+        sorted_add_credit(self, self->list->tables[SORTED_STAGED].bytes - before);
+    return error;
 }
 
 enum wire_error sorted_unstage(struct sorted *self)

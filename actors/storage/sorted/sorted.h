@@ -50,8 +50,8 @@ enum wire_error sorted_stage_commit(struct sorted *self, struct span mark);
 enum wire_error sorted_install(struct sorted *self, struct span image);
 enum wire_error sorted_unstage(struct sorted *self);
 
-/* Adds what scans have wasted, and clears it but for its count of dead records. */
-void sorted_take_waste(struct sorted *self, struct sorted_waste *waste);
+/* Takes over the merges that scans have paid for. Returns true if one of them may begin. */
+bool sorted_take_waste(struct sorted *self, struct sorted_waste *waste);
 /* Gives disk space back, and does a short step of a merge or of the expiry index. Returns WIRE_OK if
  * another step may follow at once, and WIRE_NOT_FOUND if none was due. */
 enum wire_error sorted_step(struct sorted *self);

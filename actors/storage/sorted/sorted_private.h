@@ -9,7 +9,7 @@
 #include "wire/base/random.h"
 
 enum {
-    SORTED_MERGES_MAX = 6, /* under way in a table; one of them is kept for a range of keys */
+    SORTED_MERGES_MAX = 6, /* under way in a table; one of them is kept for an urgent one */
     /* A checkpoint adds no run to so many. Each merge may add one before it removes others. */
     SORTED_RUNS_FULL = SORTED_RUNS_MAX - SORTED_MERGES_MAX,
 };
@@ -30,13 +30,16 @@ struct sorted_output {
 /* A merge under way. It commits its work from time to time. */
 struct sorted_merge {
     struct sorted_choice runs;
-    struct sorted_key next;      /* it goes on from this key ... */
-    bool has_passed;             /* ... or behind it */
-    struct sorted_key to;        /* the last key; no bytes: all */
+    uint64_t age;           /* of its result: that of `runs.oldest`, or of the table's oldest run */
+    struct sorted_key next; /* it goes on from this key ... */
+    bool has_passed;        /* ... or behind it */
+    struct sorted_key to;   /* the last key; no bytes: all */
     struct sorted_key first;     /* of those read since the last commit; no bytes: none was */
     uint64_t read_bytes;         /* since then */
     struct sorted_output output; /* what has become of them */
     uint64_t checkpoints;        /* the state's, when it began */
+    bool is_urgent;              /* scans pass dead records there, so no other merge goes first */
+    bool spends_credit;          /* its bytes count against the state's credit */
 };
 
 /* The merges of one table. Only the last one goes on; the others wait for its end. */
@@ -72,6 +75,7 @@ struct sorted {
     struct sorted_waste waste; /* that no merge has ended yet */
     uint64_t debt_bytes;       /* as in struct sorted_figures */
     uint64_t merged_bytes;     /* likewise */
+    int64_t credit_bytes;      /* that merges of ranges may still write (steps.c) */
     atomic_bool is_index_lost; /* see sorted_lose_expiries */
 };
 
@@ -144,5 +148,7 @@ enum wire_error sorted_index_step(struct sorted *self);
 void sorted_pay_debt(struct sorted *self);
 /* The newest list is that of a checkpoint. */
 void sorted_add_debt(struct sorted *self);
+/* A checkpoint or a snapshot has added so many bytes to the newest list. */
+void sorted_add_credit(struct sorted *self, uint64_t bytes);
 
 #endif

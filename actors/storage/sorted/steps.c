@@ -2,29 +2,41 @@
  *
  * Each checkpoint adds a debt of bytes to be merged. Steps pay it in the background, and the next
  * checkpoint pays the rest before it begins. So merges keep pace with any writer, since slow
- * checkpoints slow the writers (smr/applier/applier_room.c). */
+ * checkpoints slow the writers (smr/applier/applier_room.c).
+ *
+ * Each byte of a checkpoint also adds one of credit. Merges that only spare scans some time, or
+ * shorten the list, spend that credit, and do not begin without it. So no reader and no pattern of
+ * deletes can make them write more than the clients do. */
 #include "actors/storage/sorted/sorted_private.h"
 
 enum {
     RUNS_WAITED = 48, /* from so many runs on, a checkpoint waits for merges however long */
     PACE = 8,         /* the oldest merge reads so many times the bytes of the checkpoints */
+    SPLIT_SHARE = 4,  /* a merge of a range spends such a part of a file, beside its own bytes */
 };
 
-void sorted_take_waste(struct sorted *self, struct sorted_waste *waste)
+bool sorted_take_waste(struct sorted *self, struct sorted_waste *waste)
 {
-    self->waste.seeks += waste->seeks;
-    if (waste->to.size > 0) {
+    const bool is_paid = sorted_plan_is_paid(&waste->seeks, &self->sizes);
+    const bool has_range = waste->to.size > 0;
+    if (is_paid) {
+        self->waste.seeks = waste->seeks;
+        waste->seeks.count = 0;
+    }
+    if (has_range) {
         self->waste.from = waste->from;
         self->waste.to = waste->to;
+        self->waste.is_mostly_live = waste->is_mostly_live;
+        waste->to.size = 0;
     }
-    waste->seeks = waste->to.size = 0;
+    return has_range || (is_paid && self->credit_bytes > 0);
 }
 
 /* --- beginning merges ------------------------------------------------------------------------- */
 
-static bool is_at_range(const struct sorted_merges *merges)
+static bool is_urgent(const struct sorted_merges *merges)
 {
-    return merges->count > 0 && merges->stack[merges->count - 1].to.size > 0;
+    return merges->count > 0 && merges->stack[merges->count - 1].is_urgent;
 }
 
 static bool is_at_all(const struct sorted_merges *merges)
@@ -32,18 +44,55 @@ static bool is_at_all(const struct sorted_merges *merges)
     return merges->count > 0 && merges->stack->runs.oldest == 0 && merges->stack->to.size == 0;
 }
 
-/* It changes runs that the waiting merges read, so those first commit what they have. */
-static void begin_range(struct sorted *self)
+/* Even a merge of one key splits a slice of each run, which a later merge has to join again.
+ * It begins no new oldest run, since so small a one would make a merge of all the others due. */
+static struct sorted_merge *begin_range(struct sorted *self, enum sorted_table_name table,
+                                        const struct sorted_range *range)
 {
-    const struct sorted_choice all = {.newest = self->list->facts.sequence};
-    if (self->waste.to.size == 0 || is_at_range(&self->merges[SORTED_PAIRS]))
+    const struct sorted_choice runs = {range->oldest, self->list->facts.sequence};
+    struct sorted_merge *merge = sorted_merge_push(self, table, runs);
+    sorted_key_set(&merge->next, range->from);
+    sorted_key_set(&merge->to, range->to);
+    if (range->oldest == 0 && self->list->tables[table].count > 0)
+        merge->age = self->list->tables[table].runs->slices->age;
+    merge->spends_credit = true;
+    if (self->credit_bytes > 0)
+        self->credit_bytes -=
+            (int64_t)sorted_plan_file_bytes(sorted_live_of(self, table), &self->sizes) /
+            SPLIT_SHARE;
+    return merge;
+}
+
+/* It changes runs that the waiting merges read, so those first commit what they have. A range that is
+ * mostly dead, such as the head of a queue, costs little and needs no credit. */
+static void begin_dead_range(struct sorted *self)
+{
+    struct sorted_waste *waste = &self->waste;
+    if (waste->to.size == 0 || is_urgent(&self->merges[SORTED_PAIRS]) ||
+        (waste->is_mostly_live && self->credit_bytes <= 0))
         return;
-    if (sorted_merge_commit_all(self, SORTED_PAIRS) == WIRE_OK) {
-        struct sorted_merge *merge = sorted_merge_push(self, SORTED_PAIRS, all);
-        merge->next = self->waste.from;
-        merge->to = self->waste.to;
+    const struct sorted_range range = {0, sorted_key_span(&waste->from),
+                                       sorted_key_span(&waste->to)};
+    if (sorted_merge_commit_all(self, SORTED_PAIRS) == WIRE_OK)
+        begin_range(self, SORTED_PAIRS, &range)->is_urgent = true;
+    waste->to.size = 0;
+}
+
+static void begin_tidying(struct sorted *self, enum sorted_table_name table,
+                          const struct sorted_demand *demand)
+{
+    const struct sorted_table *runs = &self->list->tables[table];
+    struct sorted_seeks *seeks = &self->waste.seeks;
+    struct sorted_range range;
+    if (self->credit_bytes <= 0 || !sorted_plan_may_tidy(demand, &self->sizes))
+        return;
+    if (sorted_plan_fragments(runs, demand, &self->sizes, &range)) {
+        begin_range(self, table, &range);
+    } else if (table == SORTED_PAIRS && seeks->count > 0) {
+        if (sorted_plan_seeks(runs, seeks, &range))
+            begin_range(self, table, &range);
+        seeks->count = 0;
     }
-    self->waste.to.size = 0;
 }
 
 /* Runs that came during a long merge are merged first, so they stay few. */
@@ -52,12 +101,11 @@ static void begin_planned(struct sorted *self, enum sorted_table_name table)
     const struct sorted_merges *merges = &self->merges[table];
     struct sorted_choice choice;
     const struct sorted_table *runs = &self->list->tables[table];
-    if (runs->count == 0 || is_at_range(merges))
+    if (runs->count == 0 || is_urgent(merges))
         return;
     const struct sorted_demand demand = {
         .live_bytes = sorted_live_of(self, table),
         .room = sorted_room(self, SORTED_OPTIONAL),
-        .seeks = table == SORTED_PAIRS ? self->waste.seeks : 0,
         .first_free = merges->count == 0 ? 0 : merges->stack[merges->count - 1].runs.newest + 1,
         .is_merged = merges->merged_at == self->checkpoints,
         .is_viewed = sorted_is_viewed(self)};
@@ -67,6 +115,8 @@ static void begin_planned(struct sorted *self, enum sorted_table_name table)
     } else if (merges->count + 1 < SORTED_MERGES_MAX &&
                sorted_plan_newest(runs, &demand, &self->sizes, &choice)) {
         sorted_merge_push(self, table, choice);
+    } else if (merges->count == 0) {
+        begin_tidying(self, table, &demand);
     }
 }
 
@@ -93,7 +143,7 @@ static enum wire_error merge_some(struct sorted *self)
     enum wire_error error = WIRE_NOT_FOUND;
     const bool rests = must_rest(self);
     if (!rests)
-        begin_range(self);
+        begin_dead_range(self);
     for (size_t i = 0; i < SORTED_TABLES && error != WIRE_OK && !rests; i++) {
         const struct sorted_merges *merges = &self->merges[order[i]];
         if (order[i] == SORTED_EXPIRIES && sorted_has_lost_expiries(self))
@@ -102,8 +152,6 @@ static enum wire_error merge_some(struct sorted *self)
         if (merges->count > 0)
             error = sorted_merge_step(self, order[i]);
     }
-    if (self->list->tables[SORTED_PAIRS].count <= 1 || is_at_all(&self->merges[SORTED_PAIRS]))
-        self->waste.seeks = 0;
     if (error == WIRE_NOT_FOUND)
         self->debt_bytes = 0;
     sorted_collect(self);
@@ -122,7 +170,7 @@ enum wire_error sorted_step(struct sorted *self)
     return merged == WIRE_OK || indexed == WIRE_NOT_FOUND ? merged : indexed;
 }
 
-/* --- debt ------------------------------------------------------------------------------------- */
+/* --- debt and credit -------------------------------------------------------------------------- */
 
 void sorted_add_debt(struct sorted *self)
 {
@@ -131,6 +179,17 @@ void sorted_add_debt(struct sorted *self)
         table->count > 0 && table->runs[table->count - 1].slices->age == self->list->facts.sequence;
     const uint64_t bytes = has_run ? table->runs[table->count - 1].bytes : 0;
     self->debt_bytes = PACE * bytes;
+    sorted_add_credit(self, bytes);
+}
+
+/* The credit never exceeds one merge of everything. */
+void sorted_add_credit(struct sorted *self, uint64_t bytes)
+{
+    int64_t most = 0;
+    for (size_t table = 0; table < SORTED_TABLES; table++)
+        most += (int64_t)self->list->tables[table].bytes;
+    self->credit_bytes += (int64_t)bytes;
+    self->credit_bytes = self->credit_bytes < most ? self->credit_bytes : most;
 }
 
 /* Without room a checkpoint can only wait for the merges. On a short disk they commit, since only that

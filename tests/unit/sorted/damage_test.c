@@ -122,7 +122,7 @@ TEST_LOOP(test_merge_copies_no_damaged_record, 0, 2)
                      0);
     ck_assert_uint_gt(record.value.size, SMR_HEAD_BYTES);
     ((uint8_t *)(uintptr_t)record.value.data)[_i == 0 ? 0 : record.value.size - 1] ^= 1;
-    world->waste.seeks = UINT32_MAX;
+    sorted_key_set(&world->waste.to, world_key(WORLD_KEYS_MAX, key));
     world_settle(world);
     ck_assert_uint_eq(world->disk->damaged[SORTED_PAIRS], 1);
     ck_assert(!world_check_gets(world, sorted_newest(world->sorted), &world->saved));

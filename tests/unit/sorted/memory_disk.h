@@ -6,7 +6,7 @@
 #include "actors/storage/sorted/disk.h"
 #include "wire/base/random.h"
 
-enum { MEMORY_FILES_MAX = 1024 };
+enum { MEMORY_FILES_MAX = 2048 };
 
 struct memory_file {
     uint64_t id;              /* 0: the place is free */

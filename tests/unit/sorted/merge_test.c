@@ -80,20 +80,44 @@ TEST(test_ordered_load_is_written_once)
     ck_assert_uint_le(world->disk->written, world->disk->used + world->disk->used / 5);
 }
 
-TEST(test_scans_pay_for_one_run)
+static void load_with_scattered_changes(void)
 {
     load(KEYS);
-    change(KEYS / 2);
+    for (unsigned key = 0; key < KEYS; key += 5)
+        change(key);
     save();
-    world_settle(world);
+}
+
+TEST(test_scans_all_over_pay_for_merging_the_newer_run_away)
+{
+    load_with_scattered_changes();
     const uint64_t written = world->disk->written;
-    for (int scans = 0; pairs()->count > 1; scans++) {
-        ck_assert_int_lt(scans, 1000);
-        world_check_scan(world, sorted_newest(world->sorted), &world->saved, 0,
-                         (struct sorted_walk){0}, 1);
+    const uint64_t newer_bytes = pairs()->runs[1].bytes;
+    for (int scans = 0; scans < 2000; scans++) {
+        world_check_scan(world, sorted_newest(world->sorted), &world->saved,
+                         world_below(world, KEYS), (struct sorted_walk){0}, 1);
         world_settle(world);
     }
-    ck_assert_uint_le(world->disk->written - written, world->sizes.file_bytes_max + 4000);
+    ck_assert_uint_le(pairs()->bytes - pairs()->runs[0].bytes, newer_bytes / 3);
+    ck_assert_uint_le(world->disk->written - written, world->disk->used);
+    world_assert(world, sorted_newest(world->sorted), &world->saved);
+}
+
+/* In both directions. */
+TEST_LOOP(test_polling_pays_for_a_merge_of_its_own_keys, 0, 2)
+{
+    const struct sorted_walk walk = {.reverse = _i == 1};
+    load_with_scattered_changes();
+    const uint64_t written = world->disk->written;
+    for (int scans = 0; scans < 100; scans++) {
+        world_check_scan(world, sorted_newest(world->sorted), &world->saved, KEYS / 2 + 5, walk, 1);
+        world_settle(world);
+    }
+    world->waste.seeks.count = 0;
+    world_check_scan(world, sorted_newest(world->sorted), &world->saved, KEYS / 2 + 5, walk, 1);
+    ck_assert_uint_eq(world->waste.seeks.count, 0);
+    ck_assert_uint_le(world->disk->written - written, 1000);
+    world_assert(world, sorted_newest(world->sorted), &world->saved);
 }
 
 /* From its front, and from its back. */
@@ -269,4 +293,32 @@ TEST(test_keys_that_share_a_bucket_are_found)
     save();
     ck_assert_uint_eq(sorted_newest(world->sorted)->slices->file->footer.records, CROWD);
     world_assert(world, sorted_newest(world->sorted), &world->saved);
+}
+
+static void count_index_bytes(void *count, struct span bytes)
+{
+    for (const struct sorted_run *run = pairs()->runs; run < pairs()->runs + pairs()->count;
+         run++) {
+        for (size_t i = 0; i < run->count; i++) {
+            const struct span index = sorted_file_index(run->slices[i].file);
+            if (bytes.data >= index.data && bytes.data < index.data + index.size)
+                ((size_t *)count)[run - pairs()->runs] += bytes.size;
+        }
+    }
+}
+
+/* The page cache keeps only the pages that it hears of. The newer run lacks the key. */
+TEST_LOOP(test_gets_and_seeks_tell_what_they_read_of_each_index, 0, 2)
+{
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    size_t counts[2] = {0};
+    struct sorted_record record;
+    const struct span key = world_key(KEYS / 2 + 1, room);
+    const struct sorted_lookup lookup = {key, wire_hash(key), count_index_bytes, counts};
+    load_with_scattered_changes();
+    if (_i == 0)
+        ck_assert_int_eq(sorted_table_look_up(pairs(), &lookup, &record), WIRE_OK);
+    else
+        sorted_table_trace_seek(pairs(), &lookup);
+    ck_assert(counts[0] > 0 && counts[1] > 0);
 }

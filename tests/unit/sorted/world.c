@@ -428,6 +428,7 @@ void world_act(struct world *self)
         error = world_fetch(self);
     } else if (kind < 35) {
         ask_for_range(self);
+        self->waste.seeks.count *= kind == 31 ? 100 : 1;
     } else if (kind < 37) {
         open_or_close_view(self);
     } else if (kind == 37) {

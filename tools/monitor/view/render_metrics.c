@@ -183,6 +183,7 @@ static const struct replica_metric {
     {"madkv_disk_used_bytes", "gauge", "Bytes the directory takes.", NULL, "disk.used_bytes", 0},
     {"madkv_disk_free_bytes", "gauge", "Bytes free on its file system.", NULL, "disk.free_bytes",
      0},
+    {"madkv_disk_free_inodes", "gauge", "Inodes free on its file system.", NULL, "disk.free_inodes", 0},
     {"madkv_disk_size_bytes", "gauge", "Bytes of its file system.", NULL, "disk.size_bytes", 0},
     {"madkv_room_bytes", "gauge", "Bytes by which its data can grow, on its disk and in its files.", NULL,
      "state.room_bytes", 0},
