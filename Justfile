@@ -265,9 +265,9 @@ bench-memory values='256' scene='all' *rest:
     @tools/build rel
     @exec tools/bench/memory "$@"
 
-# measure gets, scans, puts and a backup of a server whose data are four times its memory
+# measure gets, scans, puts and a backup of a server whose data are four times its memory; `large`: time the long operations of 20 GB
 [group('5 measure'), no-exit-message]
-bench-cold records='1600000' runs='3' *rest:
+bench-cold records='1600000' *rest:
     @tools/build rel
     @exec tools/bench/cold "$@"
 

@@ -202,6 +202,15 @@ def cold(builds: Results, caption: str) -> str:
                   for load in builds["this build"]), caption)
 
 
+def large(steps: Results, caption: str) -> str:
+    def cells(step: Results) -> list[str]:
+        rate = step["calls"] and step["calls"] / step["load_seconds"]
+        figures = (rate, step["longest_ms"], step["merged_bytes"] / 1e9, step["disk_bytes"] / 1e9)
+        return [rounded(step["seconds"]), step["load"], *(rounded(figure) if figure else "" for figure in figures)]
+    head = ["operation", "seconds", "beside it", "calls a second", "longest call, ms", "GB merged", "GB on the disk"]
+    return table(head, ([name, *cells(step)] for name, step in steps.items()), caption)
+
+
 def transactions(stores: Results, caption: str) -> str:
     return grid("accounts, clients", stores, with_p99, caption)
 
