@@ -17,11 +17,52 @@ static struct joiner joiner; /* of this process; `next` NULL: it has not begun *
 
 /* --- the managers ----------------------------------------------------------------------------- */
 
+typedef enum wire_error question(const struct node *node, struct client_cluster *managers,
+                                 int64_t timeout_ms);
+
+/* cluster: the only one whose managers it asks; 0: any. */
+static enum wire_error ask_cluster(const struct node *node, uint64_t cluster, question *ask,
+                                   int64_t timeout_ms)
+{
+    struct client_cluster *managers = client_cluster_open(
+        &(struct client_net_config){.core = {.managers = node->managers,
+                                             .manager_count = node->manager_count,
+                                             .cluster = cluster,
+                                             .follows_no_restore = true},
+                                    .notice = client_say_notice,
+                                    .waits_for_key = joiner.timeout_ms < 0});
+    const enum wire_error error = ask(node, managers, timeout_ms);
+    client_cluster_close(&managers);
+    return error;
+}
+
+/* Another cluster may take a former manager's address at any moment of the start, and its managers
+ * would hold a registration back for ever. So it asks the cluster whose shape it has. If only
+ * another one answers, that may have replaced it, and gets a short turn. */
+static void ask_managers(const struct node *node, question *ask)
+{
+    enum wire_error *error = &joiner.result.error;
+    do {
+        *error = ask_cluster(node, joiner.shape.map.cluster, ask, joiner.timeout_ms);
+        if (*error != WIRE_FAILED || client_ask_stranger() == NULL)
+            return;
+        *error = ask_cluster(node, 0, ask, JOIN_MANAGERS_MS);
+    } while (*error == WIRE_FAILED && joiner.timeout_ms < 0);
+}
+
+static enum wire_error ask_for_shape(const struct node *node, struct client_cluster *managers,
+                                     int64_t timeout_ms)
+{
+    const enum wire_error error = client_cluster_learn(managers, timeout_ms);
+    (void)node;
+    wire_shape_free(&joiner.result.shape);
+    joiner.result.shape = client_cluster_shape(managers);
+    return error == WIRE_NOT_FOUND ? WIRE_OK : error;
+}
+
 static void read_shape(const struct node *node)
 {
-    wire_shape_free(&joiner.result.shape);
-    joiner.result.error = client_read_shape(node->managers, node->manager_count, true,
-                                            joiner.timeout_ms, &joiner.result.shape);
+    ask_managers(node, ask_for_shape);
 }
 
 static void find_managers(struct node *node)
@@ -42,30 +83,35 @@ static void find_managers(struct node *node)
     joiner.result.is_left_over = stored_is_left_over(node, joiner.identity.birth);
 }
 
-static void read_plan(const struct node *node)
+static enum wire_error ask_for_plan(const struct node *node, struct client_cluster *managers,
+                                    int64_t timeout_ms)
 {
-    struct client_cluster *managers =
-        client_cluster_open_at(node->managers, node->manager_count, true, joiner.timeout_ms >= 0);
-    joiner.result.error = client_cluster_plan(managers, joiner.shape.map.cluster, node->group,
-                                              joiner.timeout_ms, &joiner.result.plan);
-    client_cluster_close(&managers);
+    return client_cluster_plan(managers, joiner.shape.map.cluster, node->group, timeout_ms,
+                               &joiner.result.plan);
+}
+
+static enum wire_error ask_to_register(const struct node *node, struct client_cluster *managers,
+                                       int64_t timeout_ms)
+{
+    struct wire_map map = {0};
+    struct wire_writer body = {0}, answer = {0};
+    (void)node;
+    wire_map_call_encode(&joiner.call, &body);
+    enum wire_error error = client_cluster_call(managers, WIRE_CALL_PLAIN, wire_writer_span(&body),
+                                                timeout_ms, &answer);
+    if (error == WIRE_OK)
+        error = wire_map_answer_decode(wire_writer_span(&answer), &joiner.result.verdict, &map);
+    wire_map_free(&map);
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return error;
 }
 
 static void register_disk(const struct node *node)
 {
-    struct join_result *result = &joiner.result;
-    struct wire_map map = {0};
-    struct wire_writer body = {0}, answer = {0};
     struct placard *placard = reach_show_disk(node);
-    wire_map_call_encode(&joiner.call, &body);
-    result->error = client_ask(node->managers, node->manager_count, WIRE_CALL_PLAIN,
-                               wire_writer_span(&body), joiner.timeout_ms, &answer);
+    ask_managers(node, ask_to_register);
     placard_lower(&placard);
-    if (result->error == WIRE_OK)
-        result->error = wire_map_answer_decode(wire_writer_span(&answer), &result->verdict, &map);
-    wire_map_free(&map);
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
 }
 
 /* --- addresses -------------------------------------------------------------------------------- */
@@ -133,7 +179,7 @@ static void carry_out(struct node *node, enum join_task task)
         read_shape(node);
         break;
     case JOIN_READ_PLAN:
-        read_plan(node);
+        ask_managers(node, ask_for_plan);
         break;
     case JOIN_REGISTER:
         register_disk(node);
