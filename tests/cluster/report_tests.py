@@ -269,6 +269,14 @@ def test_report_names_a_cause_only_if_the_figures_bear_it_out(place):
         write(path, old)
 
 
+def test_report_says_if_other_programs_kept_the_machine_busy(place):
+    can(place)
+    require("other programs kept up to 1.1 cores busy" in (text := written(place)), text)
+    for rf in (1, 5):
+        put_log(place, f"bench/bench-30-a-{rf}.log", bench_text(30, "a", rf).replace("cpu_ms 4000", "cpu_ms 8000"))
+    require("other programs" not in (text := written(place)), text)
+
+
 def test_report_names_the_limit_that_the_counts_show(place):
     """Or says that there is none yet."""
     can(place)

@@ -11,6 +11,8 @@ from typing import Any
 Place = tuple[str, str]   # of a run in its plot: on the x-axis, and in which series
 ALIKE = 1.35              # throughputs within this factor count as the same: a run lasts only seconds
 CLEARLY = 1.15            # a figure has grown once it has grown by this factor
+SLOWER = 1.05             # a throughput is lower once another one exceeds it by this factor
+OTHERS_SHARE = 0.25       # other programs have disturbed a run if they used this share of the cores
 SATURATED = 0.8           # a resource that works this share of the time is a limit
 
 
@@ -151,7 +153,7 @@ def read_modify_write(runs: Runs) -> Answer:
             "Both write in half of their operations, but F reads the record first, so it needs two round trips in a "
             "row where A needs one." if of_f >= 1.5 * of_a else None)
     return Answer(f"Of A's throughput, F reaches {runs.each(lambda one: f'{shares[one]:.0%}')}.",
-                  max(shares.values()) < 1, "F is slower than A, since it reads before each write", evidence)
+                  max(shares.values()) * SLOWER <= 1, "F is slower than A, since it reads before each write", evidence)
 
 
 def rise(runs: Runs) -> Answer:
@@ -181,6 +183,12 @@ def limits_of(runs: Runs, place: Place) -> list[str]:
     return [name for name, share in shares.items() if share >= SATURATED]
 
 
+def others_cores(runs: Runs, place: Place) -> float:
+    """Returns how many cores of the clients' machine were busy with neither clients nor servers."""
+    own = runs.per(place, "client_cpu_ms", "ms") + runs.per(place, "server_cpu_ms", "ms")
+    return runs.count(place, "busy_percent") / 100 * runs.count(place, "cores") - own
+
+
 def limit(runs: Runs) -> Answer:
     some, many = runs.x_values[1], runs.x_values[-1]
     more = int(many) / int(some)
@@ -199,6 +207,10 @@ def limit(runs: Runs) -> Answer:
             f"busiest server thread worked {runs.per(last, 'busiest_thread_us', 'ms') / 1000:.0%} of the time, "
             f"the log's rounds added up to {runs.per(last, 'round_us', 'ms') / 1000:.0%}, and the mean latency was "
             f"{means[1]:.2f} ms, against {means[0]:.2f} ms with {some} clients.")
+        others = max(others_cores(runs, (many, one)) for one in runs.series)
+        if others >= OTHERS_SHARE * runs.count(last, "cores"):
+            figures = (f"But other programs kept up to {others:.1f} cores busy, so an idle machine may show another "
+                       f"limit. {figures}")
         if not limits:
             return Evidence(figures, "So the rise has not ended within these runs.")
         if not all(limits.values()):
