@@ -41,7 +41,7 @@ struct files {
     struct sorted_list *current;    /* what readers see */
     struct sorted_list *committing; /* what LMDB may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
-    unsigned short_scans;           /* the applier's scans while memory was short */
+    unsigned short_reads;           /* the applier's writes and scans while memory was short */
     uint64_t reserved_for;          /* the most bytes that the applier has asked the reserve for */
     /* The applier tells the checkpointer. */
     _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need reserved */

@@ -4,8 +4,9 @@
 #include "actors/storage/base_private.h"
 #include "wire/base/hash.h"
 
-/* A seek reads a dozen pages in each run, so only one scan of so many reports them. */
-enum { TRACE_EVERY = 8 };
+/* A report is a system call. A new key reads a page in each run, and a seek a dozen, so only one write
+ * or scan of so many reports those. */
+enum { SAMPLE_EVERY = 8 };
 
 /* --- the applier's thread --------------------------------------------------------------------- */
 
@@ -19,11 +20,17 @@ static void note_use(void *cache, struct span bytes)
     page_cache_note_use(cache, bytes);
 }
 
-/* Returns false if the key has no pair. */
-static bool find(struct base *self, struct span key, struct sorted_record *record)
+/* Returns true if a write or a scan is to report the pages of indexes that it reads. */
+static bool is_sampled(struct base *self)
 {
-    const struct sorted_lookup lookup = {
-        key, wire_hash(key), page_cache_is_short(&self->cache) ? note_use : NULL, &self->cache};
+    return page_cache_is_short(&self->cache) && ++self->files.short_reads % SAMPLE_EVERY == 0;
+}
+
+/* Returns false if the key has no pair. */
+static bool find(struct base *self, struct span key, bool reports, struct sorted_record *record)
+{
+    const struct sorted_lookup lookup = {key, wire_hash(key), reports ? note_use : NULL,
+                                         &self->cache};
     const enum wire_error error = sorted_table_look_up(pairs_of(self), &lookup, record);
     if (error == WIRE_DAMAGED)
         files_damaged(self);
@@ -34,7 +41,7 @@ struct buf *files_get(void *base, struct span key)
 {
     struct base *self = base;
     struct sorted_record record;
-    if (!find(self, key, &record))
+    if (!find(self, key, page_cache_is_short(&self->cache), &record))
         return NULL;
     read_ahead_value(record.value);
     if (!sorted_record_is_sound(&record))
@@ -47,8 +54,9 @@ struct smr_weight files_weigh(void *base, struct span key)
 {
     struct base *self = base;
     struct sorted_record record;
-    if (!find(self, key, &record))
+    if (!find(self, key, is_sampled(self), &record))
         return (struct smr_weight){0};
+    page_cache_note_use(&self->cache, record.key);
     return smr_weight_of(record.value, record.hash);
 }
 
@@ -94,7 +102,7 @@ static void scan_newest(struct scan *scan, struct sorted_walk walk)
     struct read_ahead ahead = {0};
     walk.read_ahead = look_ahead;
     walk.context = &ahead;
-    if (page_cache_is_short(&scan->base->cache) && ++files->short_scans % TRACE_EVERY == 0)
+    if (is_sampled(scan->base))
         sorted_table_trace_seek(
             pairs_of(scan->base),
             &(struct sorted_lookup){walk.from, 0, note_use, &scan->base->cache});
