@@ -98,6 +98,14 @@ bool home_judge_status(struct client_core *core, struct span figures)
     return true;
 }
 
+/* A manager that is behind may name a former address, which another cluster may have by now. */
+void home_trust_addresses(struct client_core *core, struct span figures)
+{
+    const uint64_t cluster = cluster_of_status(figures, 0);
+    if (cluster != 0 && core->follows == 0 && !core->home.takes_any)
+        client_core_settle(core, cluster);
+}
+
 void home_hear_server(struct client_core *core, const struct wire_sender *sender)
 {
     bool is_first = core->fixed && core->home.lineage.ids[0] == 0 && !core->home.takes_any;

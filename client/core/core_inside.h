@@ -503,6 +503,8 @@ void home_enter(struct client_core *core, uint64_t cluster);
 void home_meet(struct client_core *core, uint64_t cluster);
 /* Returns a sentence that names the client's cluster and the other one; one reference. */
 struct buf *home_explain(const struct client_core *core);
+/* The client has taken an address from that STATUS, and so belongs to its cluster unless it has one. */
+void home_trust_addresses(struct client_core *core, struct span figures);
 /* Returns true if a manager's STATUS is of the client's cluster, or of a restore that the client now follows. */
 bool home_judge_status(struct client_core *core, struct span figures);
 /* A message has come over the connection to a server. */

@@ -92,8 +92,11 @@ void seats_learn(struct client_core *core, wire_replica from, const struct wire_
     if (core->keeps_list)
         return;
     if (home_judge_status(core, figures)) {
+        const uint8_t places = core->list.count;
         client_managers_heard(&core->list, from, sender->replica, core->now);
         client_managers_read_status(&core->list, figures, silent_since(core));
+        if (core->list.count > places)
+            home_trust_addresses(core, figures);
     } else {
         client_managers_disown(&core->list, from);
     }

@@ -6,6 +6,7 @@
 #include "tests/unit/client/world.h"
 #include "tests/unit/support/test.h"
 #include "wire/base/figures.h"
+#include "wire/cluster/seat.h"
 
 enum { OTHER = WORLD_CLUSTER + 1, THIRD = WORLD_CLUSTER + 2 };
 
@@ -163,6 +164,25 @@ TEST(test_other_clusters_manager_does_not_hide_the_own_one)
         world_reply_map(world, &sent, OTHER, 1, 1);
         expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
     }
+}
+
+/* Its own manager is behind, and names an address that the other cluster has taken. */
+TEST(test_new_client_joins_no_other_cluster_at_an_address_that_it_has_learned)
+{
+    const struct wire_seat seat = {.group = WIRE_GROUP_MANAGERS, .number = 1, .api = "former:1"};
+    struct wire_writer figures = {0};
+    world = world_new(1, 1);
+    const uint64_t call = world_call(world, WIRE_KV_PUT, "k", "v");
+    wire_figure_number(&figures, "map.cluster", WORLD_CLUSTER);
+    wire_figure_number(&figures, "map.managers", 3);
+    wire_seat_figure(&seat, &figures);
+    deliver((struct client_endpoint){WIRE_GROUP_MANAGERS, 0},
+            (struct wire_message){.type = WIRE_MESSAGE_STATUS,
+                                  .sender = {.group = WIRE_GROUP_MANAGERS, .replica = 2},
+                                  .payload = wire_writer_take(&figures)});
+    wire_writer_free(&figures);
+    ck_assert(!lead_to(OTHER, NO_ORIGIN, 2 * CLIENT_ASTRAY_AFTER));
+    expect_failure(call, CLIENT_REASON_OTHER_CLUSTER, BOTH);
 }
 
 TEST(test_timeout_names_both_clusters)
