@@ -71,6 +71,8 @@ static int lock(const char *path, int how, struct archive_place *place)
     int error = errno;
     unlock(place);
     errno = error;
+    if (error == EINTR)
+        return WIRE_EXIT_IDENTITY;
     if (error != EWOULDBLOCK)
         return fail(path, "cannot be locked");
     wire_say("'%s' is in use by another madkv-admin: wait until that has ended", path);

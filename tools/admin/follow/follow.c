@@ -653,7 +653,9 @@ static int follow_into(struct follower *self, const char *path, bool *has_freed)
     status = status == WIRE_EXIT_OK ? of_sealing : status;
     const bool may_free = status == WIRE_EXIT_STORAGE && self->tape.head.cluster != 0;
     *has_freed = may_free && free_disk(self);
-    if (may_free && !*has_freed)
+    if (may_free && is_stopped)
+        status = WIRE_EXIT_OK;
+    else if (may_free && !*has_freed)
         wire_say("pruning frees nothing in '%s'; if its disk is full, give it room or a shorter "
                  "--keep_for, or run `madkv-admin prune DIR --keep N`",
                  path);
