@@ -419,7 +419,8 @@ static bool replica_lacks_room(const struct subject *of, char text[PICTURE_REASO
 static bool replica_cannot_save(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return picture_figure(of->replica, "checkpoint.failing").value != 0 &&
-           say(text, "%s has no room for its checkpoint", of->name);
+           say(text, "%s has no %s for its checkpoint", of->name,
+               picture_figure(of->replica, "state.lacks_inodes").known ? "free inodes" : "room");
 }
 
 /* The room is compared with the replica's own data, so a large disk that others have nearly filled raises no alarm. */
@@ -434,7 +435,10 @@ static bool replica_has_little_room(const struct subject *of, char text[PICTURE_
         picture_figure(of->replica, "state.lacks_inodes").known)
         return false;
     if (inodes.known && inodes.value < FREE_INODES_MIN)
-        return say(text, "%s has only %" PRIu64 " free inodes on its disk", of->name, inodes.value);
+        return say(text,
+                   "%s has only %" PRIu64
+                   " free inodes on its disk: remove other programs' files there",
+                   of->name, inodes.value);
     if (limit.known)
         return say(text, "%s has room only for values of up to %s", of->name,
                    words_bytes(bytes, limit));

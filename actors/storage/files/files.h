@@ -37,11 +37,12 @@ struct files {
     struct base *base;     /* that it is a part of */
     struct sorted *sorted; /* NULL until a conversion begins */
     struct sorted_sizes sizes;
-    /* The base's read_lock guards the next five. */
+    /* The base's read_lock guards the next six. */
     struct sorted_list *current;    /* what readers see */
     struct sorted_list *committing; /* what LMDB may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
     unsigned short_reads;           /* the applier's writes and scans while memory was short */
+    bool lacks_inodes;              /* the applier has logged that */
     uint64_t reserved_for;          /* the most bytes that the applier has asked the reserve for */
     /* The applier tells the checkpointer. */
     _Atomic uint64_t least_reserve; /* what accepted writes, deletes and merges need reserved */

@@ -4,6 +4,7 @@
 #include "actors/os/disk.h"
 #include "actors/storage/base_private.h"
 #include "wire/base/figures.h"
+#include "wire/cli/say.h"
 
 enum {
     STEP_BYTES = 2 << 20,    /* the reserve grows by multiples of it, to save system calls */
@@ -13,6 +14,8 @@ enum {
     LAST_SHARE = 4, /* such a one also gets one such part of what is left of the merges' room */
     LAST_BYTES = 512 * 1024, /* no file takes these, since the commit needs some */
     INODES_MIN = 32,         /* with fewer, free or reserved, it admits no writes */
+    MERGE_INODES = 4, /* only merges take the last so many, and only deletes as many before them */
+    LARGE_BYTES = 16 << 20, /* such a state reserves inodes on any disk */
 };
 
 static uint64_t less(uint64_t bytes, uint64_t taken)
@@ -37,11 +40,11 @@ static uint64_t with_reserve(const struct base *self)
                                     : free_bytes + atomic_load(&self->files.folder.reserved);
 }
 
-/* The last inodes are for the files of accepted writes, of deletes and of merges. */
-static bool lacks_inodes(const struct base *self)
+/* Returns true if fewer inodes than that are free or reserved. */
+static bool lacks_inodes(const struct base *self, unsigned count)
 {
     const unsigned reserved = atomic_load(&self->files.folder.inodes);
-    return reserved < INODES_MIN && disk_free_inodes(self->path) < INODES_MIN - reserved;
+    return reserved < count && disk_free_inodes(self->path) < count - reserved;
 }
 
 /* A conversion can wait, and leaves the tree what its checkpoints need. At a quota the free space is
@@ -51,6 +54,9 @@ uint64_t files_room_for(const struct base *self, enum sorted_need need)
     const uint64_t for_logs = base_room_left_to_logs(&self->room);
     if (!self->is_sorted)
         return less(free_of(self), for_logs + atomic_load(&self->kept_bytes));
+    if (need != SORTED_MERGE &&
+        lacks_inodes(self, need == SORTED_DELETES ? MERGE_INODES : 2 * MERGE_INODES))
+        return 0;
     const uint64_t room = with_reserve(self);
     if (need == SORTED_OPTIONAL)
         return less(room, for_logs + merge_room(self));
@@ -91,10 +97,11 @@ struct smr_base_size files_size(void *base, uint64_t live_bytes)
 struct smr_base_space files_space(void *base, uint64_t bytes)
 {
     const struct base *self = base;
-    return (struct smr_base_space){
-        .checkpoint_bytes = 2 * bytes,
-        .fresh_bytes = lacks_inodes(self) ? 0 : less(with_reserve(self), merge_room(self)),
-        .is_viewed = atomic_load(&self->files.is_viewed)};
+    return (struct smr_base_space){.checkpoint_bytes = 2 * bytes,
+                                   .fresh_bytes = lacks_inodes(self, INODES_MIN)
+                                                      ? 0
+                                                      : less(with_reserve(self), merge_room(self)),
+                                   .is_viewed = atomic_load(&self->files.is_viewed)};
 }
 
 static uint64_t in_steps(uint64_t bytes)
@@ -105,6 +112,16 @@ static uint64_t in_steps(uint64_t bytes)
 bool files_refill_reserve(struct files *files)
 {
     return folder_reserve(&files->folder, atomic_load(&files->least_reserve), STORE_START_BYTES);
+}
+
+static void tell_of_inodes(struct base *self)
+{
+    const bool lacks = lacks_inodes(self, INODES_MIN);
+    if (lacks && !self->files.lacks_inodes)
+        wire_warn("backer_path '%s': the disk has no free inodes left; remove other programs' "
+                  "files there",
+                  self->directory);
+    self->files.lacks_inodes = lacks;
 }
 
 /* It takes what accepted writes, deletes and merges need on any disk, since the logs have to leave that
@@ -118,7 +135,8 @@ uint64_t files_reserve(void *base, uint64_t bytes)
     const uint64_t floor = FLOOR_BYTES + merge_room(self);
     const uint64_t accepted = less(bytes, WIRE_WINDOW_BYTES / 2) / STEP_BYTES * STEP_BYTES;
     atomic_store(&files->least_reserve, floor + accepted);
-    folder_reserve_inodes(folder);
+    folder_reserve_inodes(folder, atomic_load(&files->file_bytes) >= LARGE_BYTES);
+    tell_of_inodes(self);
     const bool is_given =
         files_refill_reserve(files) &&
         folder_reserve(folder, in_steps(floor + bytes), base_room_left_to_logs(&self->room));
@@ -134,7 +152,7 @@ uint64_t files_reserve(void *base, uint64_t bytes)
 void files_figures(const void *base, struct wire_writer *out)
 {
     const struct files *files = &((const struct base *)base)->files;
-    if (lacks_inodes(base))
+    if (lacks_inodes(base, INODES_MIN))
         wire_figure_number(out, "state.lacks_inodes", 1);
     wire_figure_number(out, "state.files", atomic_load(&files->file_count));
     wire_figure_number(out, "state.file_bytes", atomic_load(&files->file_bytes));

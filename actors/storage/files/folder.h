@@ -61,8 +61,9 @@ void folder_read_ahead(void *folder, struct span bytes);
 /* Makes the names of new files durable. */
 enum wire_error folder_flush(struct folder *self);
 
-/* Lets the reserve grow to all its inodes, once the disk has fewer than a million. Any thread. */
-void folder_reserve_inodes(struct folder *self);
+/* Lets the reserve grow to all its inodes, if the state is large or the disk has fewer than a million.
+ * Any thread. */
+void folder_reserve_inodes(struct folder *self, bool is_large);
 /* If the reserve lacks an inode, it empties that sorted file and keeps it. Returns true then. */
 bool folder_keep_inode(struct folder *self, uint64_t id);
 /* Lets the reserve grow to so many bytes, but leaves `left_bytes` of the disk free. Returns false if the
