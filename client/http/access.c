@@ -65,21 +65,28 @@ bool access_check_page(struct request *request, const char *method)
     return request->reply == NULL;
 }
 
-bool access_check_token(struct request *request)
+const char *access_bearer(const struct request *request)
 {
     static const char SCHEME[] = "Bearer ";
-    const size_t skipped = sizeof SCHEME - 1;
-    const char *token = request->front->settings.token;
-    if (token == NULL)
-        return true;
     const char *given = request_header(request, "Authorization");
-    if (given != NULL && strncasecmp(given, SCHEME, skipped) == 0 &&
-        strlen(given + skipped) == strlen(token) &&
-        sodium_memcmp(given + skipped, token, strlen(token)) == 0)
+    const size_t skipped = sizeof SCHEME - 1;
+    return given != NULL && strncasecmp(given, SCHEME, skipped) == 0 ? given + skipped : NULL;
+}
+
+bool access_is_token(const struct request *request, const char *given)
+{
+    const char *token = request->front->settings.token;
+    return token == NULL || (given != NULL && strlen(given) == strlen(token) &&
+                             sodium_memcmp(given, token, strlen(token)) == 0);
+}
+
+bool access_check_token(struct request *request)
+{
+    if (access_is_token(request, access_bearer(request)))
         return true;
     request_refuse(request, REFUSAL_UNAUTHORIZED,
                    "Authorization: given %s, expected Bearer and the token of this madkv-http",
-                   given == NULL ? "none" : "another");
+                   request_header(request, "Authorization") == NULL ? "none" : "another");
     MHD_add_response_header(request->reply, "WWW-Authenticate", "Bearer");
     return false;
 }

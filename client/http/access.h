@@ -12,6 +12,10 @@
 /* Checks Host and Origin, and sets request->origin. Returns false if it has replied: with a
  * refusal, or to a browser that asks what an allowed page may send. */
 bool access_check_page(struct request *request, const char *method);
+/* Returns the token in the header Authorization, or NULL. */
+const char *access_bearer(const struct request *request);
+/* Whether that text, which may be NULL, admits the request. */
+bool access_is_token(const struct request *request, const char *given);
 /* Returns false if it has refused the request for its token. */
 bool access_check_token(struct request *request);
 

@@ -102,8 +102,7 @@ json_t *json_set_item(json_t *object, const struct madkv_item *item)
     return object;
 }
 
-/* Replaces the string's text by the bytes that it spells. */
-static bool decode(json_t *string)
+bool json_decode_base64(json_t *string)
 {
     size_t size = json_string_length(string);
     uint8_t *bytes = wire_alloc(size + 1);
@@ -127,7 +126,7 @@ bool json_get_bytes(json_t *object, const char *name, struct span *bytes,
     } else if (given != NULL && !json_is_string(given)) {
         snprintf(problem, PROBLEM_BYTES, "%s: given another type, expected a string",
                  plain != NULL ? name : twin);
-    } else if (encoded != NULL && !decode(encoded)) {
+    } else if (encoded != NULL && !json_decode_base64(encoded)) {
         snprintf(problem, PROBLEM_BYTES, "%s: given '%.40s', expected base64 with padding", twin,
                  json_string_value(encoded));
     } else {

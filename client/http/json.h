@@ -25,6 +25,8 @@ void json_set_version(json_t *object, const char *name, uint64_t version);
  */
 json_t *json_set_item(json_t *object, const struct madkv_item *item);
 
+/* Replaces the string's text by the bytes that it spells. Returns false if it is no base64. */
+bool json_decode_base64(json_t *string);
 /* Reads `name` or its twin in base64. *bytes then points into the object; its data are NULL if
  * there is neither field. Returns false and a problem if they are malformed, or both there. */
 bool json_get_bytes(json_t *object, const char *name, struct span *bytes,

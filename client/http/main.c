@@ -11,6 +11,7 @@
 #include "actors/net/socket.h"
 #include "actors/os/notify.h"
 #include "client/http/change.h"
+#include "client/http/consul/record.h"
 #include "client/http/server.h"
 #include "client/http/tls.h"
 #include "client/net/key.h"
@@ -27,7 +28,7 @@ enum {
 
 static struct {
     const char *manager_addrs, *server_addrs, *listen, *timeout, *token_file, *log_format;
-    const char *tls_cert_file, *tls_key_file;
+    const char *tls_cert_file, *tls_key_file, *consul_listen;
     uint64_t idempotency_s, buffer_mb;
 } given = {.listen = "127.0.0.1:3680",
            .timeout = "10",
@@ -35,7 +36,8 @@ static struct {
            .idempotency_s = 3600,
            .buffer_mb = 256};
 
-static struct settings settings = {.own_prefix = "~http/", .connections = 10000};
+static struct settings settings = {
+    .own_prefix = "~http/", .consul_prefix = "~consul/", .connections = 10000};
 
 static const struct wire_flag FLAGS[] = {
     CLIENT_SERVICE_FLAGS(&given.manager_addrs, &given.server_addrs),
@@ -44,6 +46,15 @@ static const struct wire_flag FLAGS[] = {
      .argument = "ADDRESS",
      .help = "where HTTP clients connect; any address but loopback needs a token",
      .text = &given.listen},
+    {.name = "consul_listen",
+     .argument = "ADDRESS",
+     .help = "also serve Consul's keys and sessions there, such as 127.0.0.1:8500; with the same "
+             "token and certificate",
+     .text = &given.consul_listen},
+    {.name = "consul_prefix",
+     .argument = "PREFIX",
+     .help = "of the keys of Consul's clients; it must begin with the prefix of the credential",
+     .text = &settings.consul_prefix},
     {.name = "token_file",
      .argument = "PATH",
      .help = "its first line is the token that clients send as Authorization: Bearer",
@@ -170,6 +181,9 @@ static void take_settings(void)
         wire_flags_fail(&PROGRAM, "log_format", given.log_format, "text, time or json");
     if (strlen(settings.own_prefix) > CHANGE_OWN_PREFIX_BYTES_MAX)
         wire_flags_fail(&PROGRAM, "own_prefix", settings.own_prefix, "at most 250 bytes");
+    if (settings.consul_prefix[0] == '\0' ||
+        strlen(settings.consul_prefix) > RECORD_PREFIX_BYTES_MAX)
+        wire_flags_fail(&PROGRAM, "consul_prefix", settings.consul_prefix, "1 to 64 bytes");
     check_origins();
     settings.timeout_ms =
         (wire_flags_seconds(&PROGRAM, "timeout", given.timeout, 0) + WIRE_MS - 1) / WIRE_MS;
@@ -186,15 +200,16 @@ static void take_settings(void)
     wire_say_in(layout);
 }
 
-static int listen_safely(const char *address)
+/* flag: with its dashes. */
+static int listen_safely(const char *flag, const char *text, const char *address)
 {
     char problem[SOCKET_PROBLEM_BYTES];
-    wire_own_name_await("--listen", address);
-    const int listener = socket_listen("--listen", address, problem);
+    wire_own_name_await(flag, address);
+    const int listener = socket_listen(flag, address, problem);
     if (listener < 0)
         wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
     if (settings.token == NULL && !socket_is_loopback(listener))
-        wire_flags_fail(&PROGRAM, "listen", given.listen,
+        wire_flags_fail(&PROGRAM, flag + 2, text,
                         "a loopback address, since there is no --token_file");
     return listener;
 }
@@ -214,13 +229,17 @@ static int take_signals(void)
 int main(int argc, char **argv)
 {
     struct client_service service;
-    struct wire_address address;
+    struct wire_address address, consul_address;
     struct madkv *kv;
     const char *problem;
     wire_flags_parse(&PROGRAM, argc, argv);
     client_service_take(&service, &PROGRAM, given.manager_addrs, given.server_addrs, "address");
     client_key_take(&PROGRAM);
     wire_flags_addresses(&PROGRAM, "listen", given.listen, &address, 1);
+    if (given.consul_listen != NULL) {
+        wire_flags_addresses(&PROGRAM, "consul_listen", given.consul_listen, &consul_address, 1);
+        settings.consul_address = consul_address.text;
+    }
     take_settings();
     const struct madkv_options options = {.manager_addrs = given.manager_addrs,
                                           .server_addrs = given.server_addrs,
@@ -230,9 +249,16 @@ int main(int argc, char **argv)
     if (sodium_init() < 0)
         wire_say_die(WIRE_EXIT_FAILED, "cannot initialise libsodium");
     json_prepare();
-    const int listener = listen_safely(address.text), signals = take_signals();
+    const int listener = listen_safely("--listen", given.listen, address.text);
+    const int consul_listener =
+        given.consul_listen == NULL
+            ? -1
+            : listen_safely("--consul_listen", given.consul_listen, consul_address.text);
+    const int signals = take_signals();
     fit_connections();
-    struct server *server = server_new(&settings, kv, listener);
+    struct server *server = server_new(&settings, kv, listener, consul_listener);
+    if (consul_listener >= 0)
+        wire_say("serving Consul's keys and sessions at %s", consul_address.text);
     wire_say("serving %s clients at %s", settings.has_tls ? "HTTPS" : "HTTP", address.text);
     notify_send(NOTIFY_READY);
     server_run(server, signals);

@@ -68,8 +68,8 @@ void metrics_count_reply(const struct request *request)
         self->replies[i] = (struct replies){route, request->status, 0};
     }
     self->replies[i].count++;
-    if (route != NULL && request->stream == NULL && strcmp(route->method, "GET") != 0 &&
-        strcmp(route->method, "HEAD") != 0)
+    if (route != NULL && request->stream == NULL && !request->is_consul &&
+        strcmp(route->method, "GET") != 0 && strcmp(route->method, "HEAD") != 0)
         self->writes[outcome_of(request->status)]++;
 }
 

@@ -6,11 +6,9 @@
 #include <stdlib.h>
 
 #include "wire/cli/text.h"
+#include "wire/cli/words.h"
 
-enum {
-    SMALL_BYTES = 8 * 1024, /* the limit of connections bounds buffers of this size */
-    MESSAGE_BYTES = 1024,
-};
+enum { MESSAGE_BYTES = 1024 };
 
 const char *const PARAMETER_NAMES[PARAMETERS] = {
     [PARAMETER_AFTER] = "after",
@@ -256,6 +254,23 @@ unsigned refusal_status(enum refusal why)
     return REFUSALS[why].status;
 }
 
+/* OpenTofu divides a state, and Vault names the cause, only if they find "is too large". */
+void request_refuse_in_text(struct request *self, unsigned status, const char *outcome,
+                            const char *message)
+{
+    struct wire_writer text = {0};
+    if (self->reply != NULL)
+        return;
+    if (status == REFUSALS[REFUSAL_TOO_LARGE].status)
+        wire_write_text(&text, "the request is too large: ");
+    if (strcmp(outcome, "not_applied") != 0)
+        wire_write_format(&text, "outcome %s: ", outcome);
+    wire_write_text(&text, message);
+    wire_text_hide_controls((char *)text.data, text.size);
+    reply_with(self, status, &text, "text/plain; charset=utf-8");
+    MHD_add_response_header(self->reply, "MadKV-Outcome", outcome);
+}
+
 bool request_refuse(struct request *self, enum refusal why, const char *format, ...)
 {
     char message[MESSAGE_BYTES];
@@ -264,8 +279,13 @@ bool request_refuse(struct request *self, enum refusal why, const char *format, 
     va_start(arguments, format);
     vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
+    const unsigned status = REFUSALS[why].status;
+    if (self->is_consul) {
+        request_refuse_in_text(self, status < 500 ? status : 500, REFUSALS[why].outcome, message);
+        return false;
+    }
     write_line(refusal_json(why, message), &text);
-    reply_with(self, REFUSALS[why].status, &text, "application/json");
+    reply_with(self, status, &text, "application/json");
     return false;
 }
 
@@ -310,9 +330,9 @@ bool request_charge(struct request *self, size_t bytes)
     struct front *front = self->front;
     front->buffered -= self->charged;
     const bool fits = front->buffered + bytes <= front->settings.buffer_bytes;
-    self->charged = fits && bytes > SMALL_BYTES ? bytes : 0;
+    self->charged = fits && bytes > REQUEST_SMALL_BYTES ? bytes : 0;
     front->buffered += self->charged;
-    return fits || bytes <= SMALL_BYTES;
+    return fits || bytes <= REQUEST_SMALL_BYTES;
 }
 
 void request_sleep(struct request *self)

@@ -11,18 +11,23 @@
 
 #include "client/http/json.h"
 #include "client/http/store.h"
+#include "client/http/timer.h"
 
 #define TTL_MS_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000)
 
+enum { REQUEST_SMALL_BYTES = 8 * 1024 }; /* the limit of connections bounds buffers of this size */
+
 struct settings {
-    const char *token;       /* that each request must bring; NULL: none */
-    const char *origins;     /* of the web pages that may call, comma-separated; NULL: none */
-    const char *own_prefix;  /* of the keys that madkv-http uses for itself */
-    int64_t timeout_ms;      /* of a call that names none; 0: no limit */
-    uint64_t idempotency_ms; /* TTL of the record of an Idempotency-Key */
-    uint64_t connections;    /* the most that are served */
-    bool has_tls;            /* see tls.h */
-    uint64_t buffer_bytes;   /* for large bodies, replies and events together */
+    const char *token;          /* that each request must bring; NULL: none */
+    const char *origins;        /* of the web pages that may call, comma-separated; NULL: none */
+    const char *own_prefix;     /* of the keys that madkv-http uses for itself */
+    const char *consul_prefix;  /* of the keys of Consul's clients */
+    const char *consul_address; /* where they connect; NULL: nowhere */
+    int64_t timeout_ms;         /* of a call that names none; 0: no limit */
+    uint64_t idempotency_ms;    /* TTL of the record of an Idempotency-Key */
+    uint64_t connections;       /* the most that are served */
+    bool has_tls;               /* see tls.h */
+    uint64_t buffer_bytes;      /* for large bodies, replies and events together */
 };
 
 /* What all requests share. */
@@ -30,6 +35,8 @@ struct front {
     struct settings settings;   /* from the command line */
     struct store *store;        /* owned */
     struct metrics *metrics;    /* owned */
+    struct queries *queries;    /* of Consul's clients; NULL: none has come yet; owned */
+    struct timers timers;       /* the server fires them */
     size_t connections;         /* that are served */
     size_t streams;             /* that requests have */
     size_t buffered;            /* the sum of `charged` in requests and holds */
@@ -111,6 +118,7 @@ struct request {
     struct stream *stream;              /* its reply, if that is a stream; owned */
     struct MHD_Response *reply;         /* NULL: there is none yet; owned */
     unsigned status;                    /* of the reply */
+    bool is_consul;                     /* it came to --consul_listen */
     bool is_http_1_0;                   /* its request line says so */
     bool has_begun;                     /* the route's function was called */
     bool is_asleep;                     /* its connection is suspended */
@@ -149,6 +157,9 @@ bool request_reply_json(struct request *self, unsigned status, json_t *tree, boo
 /* Always returns false. */
 bool request_refuse(struct request *self, enum refusal why, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Refuses as Consul does, with a line of text. outcome: what became of a write. */
+void request_refuse_in_text(struct request *self, unsigned status, const char *outcome,
+                            const char *message);
 /* The body of a refusal, for a caller that adds to it; and its status. */
 json_t *refusal_json(enum refusal why, const char *message);
 unsigned refusal_status(enum refusal why);

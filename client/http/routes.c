@@ -76,26 +76,33 @@ static bool has_path(const struct route *route, const char *path)
                             : strcmp(path, route->path) == 0;
 }
 
-/* An unknown path is no 404: a client must never take a wrong URL for an absent key. */
-static void refuse_route(struct request *request, const char *method, const char *path)
+bool route_matches(const struct route *route, const char *method, const char *path,
+                   char methods[ROUTES_METHODS_BYTES])
 {
-    char methods[64];
-    size_t used = 0;
-    for (const struct route *route = ROUTES; route < ROUTES + ROUTE_COUNT; route++)
-        if (has_path(route, path))
-            used += (size_t)snprintf(methods + used, sizeof methods - used, "%s%s",
-                                     used == 0 ? "" : ", ", route->method);
-    if (used == 0) {
-        request_refuse(
-            request, REFUSAL_INVALID,
-            "given the path '%.80s', expected /v1/keys, /v1/keys/KEY, /v1/counters/KEY, "
-            "/v1/txn, /v1/watch, /v1/locks/NAME, /v1/leases/KEY, /metrics, /live or /ready",
-            path);
-        return;
-    }
+    const size_t used = strlen(methods);
+    if (!has_path(route, path))
+        return false;
+    if (strcmp(method, route->method) == 0)
+        return true;
+    snprintf(methods + used, ROUTES_METHODS_BYTES - used, "%s%s", used == 0 ? "" : ", ",
+             route->method);
+    return false;
+}
+
+void routes_refuse_method(struct request *request, const char *method, const char *methods)
+{
     request_refuse(request, REFUSAL_METHOD, "given the method '%.20s', expected one of: %s", method,
                    methods);
     MHD_add_response_header(request->reply, "Allow", methods);
+}
+
+/* An unknown path is no 404: a client must never take a wrong URL for an absent key. */
+static void refuse_path(struct request *request, const char *path)
+{
+    request_refuse(request, REFUSAL_INVALID,
+                   "given the path '%.80s', expected /v1/keys, /v1/keys/KEY, /v1/counters/KEY, "
+                   "/v1/txn, /v1/watch, /v1/locks/NAME, /v1/leases/KEY, /metrics, /live or /ready",
+                   path);
 }
 
 static bool check_headers(struct request *request, const struct route *route)
@@ -129,16 +136,18 @@ static bool read_key(struct request *request, const char *text)
 void routes_admit(struct request *request, const char *method, const char *path)
 {
     const struct route *route = ROUTES;
-    while (route < ROUTES + ROUTE_COUNT &&
-           (strcmp(method, route->method) != 0 || !has_path(route, path)))
+    char methods[ROUTES_METHODS_BYTES] = "";
+    while (route < ROUTES + ROUTE_COUNT && !route_matches(route, method, path, methods))
         route++;
     const bool is_known = route < ROUTES + ROUTE_COUNT;
     const bool is_open = is_known && (route->traits & NO_TOKEN) != 0;
     request->timeout_ms = request->front->settings.timeout_ms;
     if (!access_check_page(request, method) || (!is_open && !access_check_token(request)))
         return;
-    if (!is_known)
-        refuse_route(request, method, path);
+    if (!is_known && methods[0] == '\0')
+        refuse_path(request, path);
+    else if (!is_known)
+        routes_refuse_method(request, method, methods);
     else if (check_headers(request, route) &&
              request_read_query(request, route->parameters | (takes_key(route) ? P(NAME) : 0)) &&
              (!takes_key(route) || read_key(request, path + strlen(route->path))) &&

@@ -14,6 +14,13 @@ struct route {
     unsigned traits;                      /* a bit for each trait in routes.c */
 };
 
+enum { ROUTES_METHODS_BYTES = 64 };
+
+/* If only the method differs, it adds the route's to the list `methods`, which begins empty. */
+bool route_matches(const struct route *route, const char *method, const char *path,
+                   char methods[ROUTES_METHODS_BYTES]);
+void routes_refuse_method(struct request *request, const char *method, const char *methods);
+
 /* Admits the request, and sets its route, key, parameters and time-out; or replies to it.
  * path: with its %XX. */
 void routes_admit(struct request *request, const char *method, const char *path);

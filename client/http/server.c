@@ -8,6 +8,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "client/http/consul/query.h"
+#include "client/http/consul/routes.h"
 #include "client/http/hold.h"
 #include "client/http/loop.h"
 #include "client/http/metrics.h"
@@ -27,6 +29,8 @@ enum {
     FLUSH_MS = 500,  /* after that, for the last replies */
 };
 
+enum port { PORT_OWN, PORT_CONSUL, PORTS };
+
 struct connection {
     struct loop_source source;   /* wakes once, when the client is gone */
     int descriptor;              /* its socket, which libmicrohttpd closes */
@@ -38,9 +42,10 @@ struct connection {
 
 struct server {
     struct front front;                  /* what the requests see */
-    struct MHD_Daemon *daemon;           /* owned */
+    struct MHD_Daemon *daemons[PORTS];   /* owned */
+    size_t port_count;                   /* of those that it has */
     int loop;                            /* see loop.h */
-    struct loop_source http, stop;       /* of the daemon's descriptor, and of server_run's */
+    struct loop_source http, stop;       /* of the daemons' descriptors, and of server_run's */
     LIST_HEAD(, connection) connections; /* all */
     size_t requests;                     /* under way */
     int64_t tick_ms;                     /* when the streams and holds get their next look */
@@ -120,6 +125,8 @@ static struct request *request_new(struct server *self, struct MHD_Connection *t
                                 .descriptor = connection->descriptor,
                                 .began_ms = loop_now_ms(),
                                 .is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0};
+    request->is_consul = MHD_get_connection_info(theirs, MHD_CONNECTION_INFO_DAEMON)->daemon ==
+                         self->daemons[PORT_CONSUL];
     connection->request = request;
     self->requests++;
     /* A failed probe would have a busy program restarted. */
@@ -181,7 +188,7 @@ static enum MHD_Result take_head(struct request *request, const char *method, co
     const char *length = request_header(request, "Content-Length");
     uint64_t size = 0;
     if (request->reply == NULL)
-        routes_admit(request, method, path);
+        (request->is_consul ? consul_admit : routes_admit)(request, method, path);
     if (length != NULL && digits_read(span_text(length), &size))
         check_size(request, size, "");
     if (request->reply == NULL || may_drain(request, size))
@@ -254,16 +261,13 @@ static size_t keep_escapes(void *argument, struct MHD_Connection *theirs, char *
 
 /* --- the loop --------------------------------------------------------------------------------- */
 
-struct server *server_new(const struct settings *settings, struct madkv *kv, int listener)
+static void open_port(struct server *self, int listener)
 {
-    struct server *self = wire_alloc(sizeof *self);
-    *self = (struct server){.front.settings = *settings, .loop = loop_open()};
-    self->front.store = store_new(kv, self->loop, settings->buffer_bytes);
-    self->front.metrics = metrics_new();
+    const struct settings *settings = &self->front.settings;
     const unsigned flags =
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (settings->has_tls ? MHD_USE_TLS : 0);
     /* clang-format off */
-    self->daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, self,
+    struct MHD_Daemon *daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, self,
         MHD_OPTION_ARRAY, tls_options(),
         MHD_OPTION_LISTEN_SOCKET, listener,
         MHD_OPTION_CONNECTION_LIMIT, (unsigned)settings->connections + SERVER_SURPLUS,
@@ -274,10 +278,23 @@ struct server *server_new(const struct settings *settings, struct madkv *kv, int
         MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,
         MHD_OPTION_END);
     /* clang-format on */
-    if (self->daemon == NULL ||
-        !loop_add(self->loop, MHD_get_daemon_info(self->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+    if (daemon == NULL ||
+        !loop_add(self->loop, MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
                   EPOLLIN, &self->http))
         wire_say_die(WIRE_EXIT_FAILED, "cannot serve HTTP: %s", strerror(errno));
+    self->daemons[self->port_count++] = daemon;
+}
+
+struct server *server_new(const struct settings *settings, struct madkv *kv, int listener,
+                          int consul_listener)
+{
+    struct server *self = wire_alloc(sizeof *self);
+    *self = (struct server){.front.settings = *settings, .loop = loop_open()};
+    self->front.store = store_new(kv, self->loop, settings->buffer_bytes);
+    self->front.metrics = metrics_new();
+    open_port(self, listener);
+    if (consul_listener >= 0)
+        open_port(self, consul_listener);
     return self;
 }
 
@@ -305,16 +322,20 @@ static void tick(struct server *self, int64_t now_ms)
 static void turn(struct server *self, int wait_ms)
 {
     MHD_UNSIGNED_LONG_LONG theirs_ms;
-    if (MHD_get_timeout(self->daemon, &theirs_ms) == MHD_YES && theirs_ms < (unsigned)wait_ms)
-        wait_ms = (int)theirs_ms;
+    for (size_t i = 0; i < self->port_count; i++)
+        if (MHD_get_timeout(self->daemons[i], &theirs_ms) == MHD_YES &&
+            theirs_ms < (unsigned)wait_ms)
+            wait_ms = (int)theirs_ms;
     if (wait_ms == 0 && self->front.settings.has_tls && ++self->hasty_turns % HASTY_TURNS_MAX == 0)
         wait_ms = 1;
-    if (loop_turn(self->loop, wait_ms))
+    if (loop_turn(self->loop, timers_wait_ms(&self->front.timers, loop_now_ms(), wait_ms)))
         self->hasty_turns = 0;
     const int64_t now_ms = loop_now_ms();
     if (now_ms >= self->tick_ms)
         tick(self, now_ms);
-    MHD_run(self->daemon);
+    timers_fire(&self->front.timers, now_ms);
+    for (size_t i = 0; i < self->port_count; i++)
+        MHD_run(self->daemons[i]);
 }
 
 static void note_stop(void *owner)
@@ -346,9 +367,11 @@ void server_end(struct server **server)
     struct connection *one;
     const int64_t grace_ms = loop_now_ms() + GRACE_MS;
     /* An EventSource tries again after a refused connection, but never after a 503. */
-    const MHD_socket listener = MHD_quiesce_daemon(self->daemon);
-    if (listener != MHD_INVALID_SOCKET)
-        close(listener);
+    for (size_t i = 0; i < self->port_count; i++) {
+        const MHD_socket listener = MHD_quiesce_daemon(self->daemons[i]);
+        if (listener != MHD_INVALID_SOCKET)
+            close(listener);
+    }
     LIST_FOREACH(one, &self->connections, link)
     {
         const struct request *request = one->request;
@@ -366,8 +389,10 @@ void server_end(struct server **server)
     /* libmicrohttpd must not be stopped with a suspended connection. */
     while (has_sleepers(self) || (self->requests > 0 && loop_now_ms() < grace_ms + FLUSH_MS))
         turn(self, FLUSH_MS / 10);
-    MHD_stop_daemon(self->daemon);
+    for (size_t i = 0; i < self->port_count; i++)
+        MHD_stop_daemon(self->daemons[i]);
     store_free(&self->front.store);
+    queries_free(&self->front.queries);
     holds_free(&self->front);
     metrics_free(&self->front.metrics);
     close(self->loop);

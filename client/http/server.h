@@ -12,8 +12,10 @@ enum { SERVER_SURPLUS = 64 };
 
 struct server;
 
-/* Takes over the handle and the listening socket. A failure ends the program. */
-struct server *server_new(const struct settings *settings, struct madkv *kv, int listener);
+/* Takes over the handle and the listening sockets. consul_listener: -1 for none. A failure ends the
+ * program. */
+struct server *server_new(const struct settings *settings, struct madkv *kv, int listener,
+                          int consul_listener);
 /* Serves until that descriptor is readable. */
 void server_run(struct server *self, int stop);
 /* Ends all streams, gives calls and holders two seconds, and frees the server. */
