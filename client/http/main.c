@@ -47,6 +47,7 @@ static const struct wire_flag FLAGS[] = {
      .help = "where HTTP clients connect; any address but loopback needs a token",
      .text = &given.listen},
     {.name = "consul_listen",
+     .variable = "MADKV_CONSUL_LISTEN",
      .argument = "ADDRESS",
      .help = "also serve Consul's keys and sessions there, such as 127.0.0.1:8500; with the same "
              "token and certificate",

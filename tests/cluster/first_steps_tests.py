@@ -41,17 +41,20 @@ def test_local_cluster_keeps_its_addresses_over_a_wipe(place: Place) -> None:
         os.symlink(local.program_path("madkv-http"), os.path.join(tree, ".build", "rel", "madkv-http"))
         _, *addresses = tool("up").splitlines()
         url = addresses[2].split()[-1].removesuffix("/v1/keys")
-        require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\nexport MADKV_HTTP_URL={url}\n",
-                "env lacks the URL")
+        consul = re.findall(r"CONSUL_HTTP_ADDR=(\S+)", addresses[3])[0]
+        require(tool("env") == f"export MADKV_MANAGER_ADDRS={manager}\nexport MADKV_HTTP_URL={url}\n"
+                f"export MADKV_CONSUL_ADDR={consul}\n", "env lacks an address")
         tool("client", "put", "k", "v")
         for _ in range(2):
             tool("down", "--wipe")
         require(tool("up", "1", "2", "1").splitlines()[1:] == addresses, "the addresses have changed")
         require(tool("client", "count", managers=manager) == "0\n", "the data are still there")
         tool("down", "--wipe")
-        with socket.create_server((local.HOST, int(manager.split(":")[1]))):
+        with socket.create_server((local.HOST, int(manager.split(":")[1]))), \
+                socket.create_server((local.HOST, int(consul.split(":")[1]))):
             said = tool("up", "1", "1", "1")
         require("m.0 gets new ports" in said and manager not in tool("env"), said)
+        require(url in said and "consul:" in said and consul not in said, said)
     finally:
         tool("down")
 

@@ -77,12 +77,12 @@ services:
       start_period: 10m
     ports: ["127.0.0.1:6379:6379"]
 
-  # It runs once COMPOSE_PROFILES in .env has `http`.
+  # It runs once COMPOSE_PROFILES in .env has `http`. The host's port 8500 may be a real Consul's, so it is not published.
   http:
     <<: *program
     profiles: [http]
     restart: unless-stopped
-    command: [madkv-http, "--listen=0.0.0.0:3680", --token_file=/run/secrets/http.token]
+    command: [madkv-http, "--listen=0.0.0.0:3680", "--consul_listen=0.0.0.0:8500", --token_file=/run/secrets/http.token]
     secrets: [{source: http.key, target: client.key}, http.token]
     healthcheck:
       test: [CMD, curl, --silent, --fail-with-body, --noproxy, "*", "http://127.0.0.1:3680/ready?timeout_ms=4000"]

@@ -136,6 +136,8 @@ def test_containers_get_a_new_key_a_larger_disk_and_a_backup_from_before(place):
             token = read(f"{compose.folder}/keys/http.token").strip()
             require(web.call("GET", "/v1/keys/fruit", Authorization=f"Bearer {token}").body == b"apple",
                     "HTTP is not served")
+        with Web(f"{compose.running['http'].address}:8500", False) as web:
+            require(web.call("PUT", "/v1/kv/fruit", X_Consul_Token=token).done(), "Consul's routes are not served")
         with timed_writes(MANAGERS):
             compose.follow("Moving to a larger disk")
             require(all(os.listdir(f"{compose.folder}/disk/s0-{number}") for number in range(3)), "the disk is unused")

@@ -9,6 +9,8 @@ spec:
         - name: madkv-http
           image: registry.example.org/madkv:1
           command: [madkv-http]
+          # For tools that were written for Consul:
+          # args: ["--consul_listen=127.0.0.1:8500"]
           envFrom: [{configMapRef: {name: madkv}}]
           # The kubelet cannot reach the pod's loopback, so curl asks. An outage of the cluster restarts nothing.
           startupProbe:

@@ -1,0 +1,1 @@
+"""Tests of the routes that madkv-http serves at --consul_listen."""
