@@ -23,6 +23,8 @@ SMALL = """[one]
 # Tests of promises that the newest release's CI lacks, by the beginning of their names. A release empties this set.
 MUST_STAY = {
     "tests/cluster/follower_tests.py",
+    "tests/cluster/madkv_consul/failover_tests.py",
+    "tests/cluster/madkv_consul/patroni_tests.py",
     "tests/cluster/madkv_http/network_tests.py::test_http_holders_never_overlap",
     "tests/cluster/power_",
     "tests/mutants/flush_tests.py",

@@ -182,8 +182,7 @@ static void take_settings(void)
         wire_flags_fail(&PROGRAM, "log_format", given.log_format, "text, time or json");
     if (strlen(settings.own_prefix) > CHANGE_OWN_PREFIX_BYTES_MAX)
         wire_flags_fail(&PROGRAM, "own_prefix", settings.own_prefix, "at most 250 bytes");
-    if (settings.consul_prefix[0] == '\0' ||
-        strlen(settings.consul_prefix) > RECORD_PREFIX_BYTES_MAX)
+    if (strlen(settings.consul_prefix) > RECORD_PREFIX_BYTES_MAX)
         wire_flags_fail(&PROGRAM, "consul_prefix", settings.consul_prefix, "1 to 64 bytes");
     check_origins();
     settings.timeout_ms =

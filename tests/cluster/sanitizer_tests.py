@@ -16,6 +16,7 @@ import outage_tests
 import quiet_tests
 import sockets_tests
 from harness import need_build
+from madkv_consul import call_tests as consul_tests, failover_tests as consul_failover_tests
 from madkv_http import call_tests, failover_tests as http_failover_tests, guard_tests, running_tests, stream_tests
 from madkv_http import turn_tests
 
@@ -32,6 +33,10 @@ ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered
         stream_tests.test_http_client_that_has_closed_its_stream_finds_the_key_free,
         turn_tests.test_http_lock_outlives_front_ends_and_each_step_may_be_repeated,
         running_tests.test_http_serves_tls_and_takes_a_renewed_certificate,
+        consul_tests.test_consul_failure_is_never_false_nor_absent,
+        consul_tests.test_consul_query_gets_its_answer_when_the_front_end_ends,
+        consul_tests.test_consul_session_lasts_twice_its_ttl_and_any_front_end_releases_its_keys,
+        consul_failover_tests.test_consul_histories_of_cas_and_locks_are_linearizable_under_kills_and_a_resize,
         http_failover_tests.test_http_history_is_linearizable_and_holders_never_overlap_under_kills]
 
 

@@ -41,8 +41,13 @@ def measure(stores: dict[str, rounds.Store], command: str, turn: rounds.Turn) ->
     name = next(name for name, store in stores.items() if store is turn.store)
     if name == "madkv-redis":
         return redis_clients.measure(command, 1, turn, CONNECTIONS, KEYS)
+    return run_wrk(REQUESTS[name, command], turn)
+
+
+def run_wrk(request: str, turn: rounds.Turn, count: int = KEYS) -> rounds.Run:
+    """One turn of a store. `request`: the arguments of wrk.format, in Lua, for each `i` up to `count`."""
     with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
-        print(SCRIPT.format(keys=KEYS, request=REQUESTS[name, command]), file=script, flush=True)
+        print(SCRIPT.format(keys=count, request=request), file=script, flush=True)
         said = execute(["wrk", "-t1", f"-c{CONNECTIONS}", f"-d{max(round(turn.seconds), 1)}", "-s", script.name,
                         f"http://{local.HOST}:{turn.store.leader_port}"], joined=True).stdout
     if not (found := re.search(r"^RESULT\t(\S+)\t(\S+)\t0$", said, re.M)):

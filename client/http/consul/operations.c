@@ -35,6 +35,8 @@ fail(struct outcome *self, const char *format, ...)
 static void fail_for_session(struct outcome *self, struct span id)
 {
     const char *words = id.size == 0 ? "missing session" : "invalid session \"";
+    if (self->run->task->problem[0] != '\0')
+        return; /* the session's record is damaged */
     if (self->run->task->kind == TASK_WRITE)
         task_refuse(self->run->task, 500, "%s%.*s%s", words, TEXT(id), id.size ? "\"" : "");
     else

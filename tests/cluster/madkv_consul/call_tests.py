@@ -80,10 +80,10 @@ def test_consul_queries_on_other_keys_read_nothing(place):
             agent.block(f"/v1/kv/quiet/{number}")
 
         def has_cost_of_writes_alone():
-            before = figure(cluster, "s0.0", "reads")
+            before = figure(cluster, "s0.0", "api.requests")
             for number in range(20):
                 writer.put(f"busy/{number}", str(before))
-            return 0 < figure(cluster, "s0.0", "reads") - before < 200
+            return 0 < figure(cluster, "s0.0", "api.requests") - before < 200
         wait_until("cheap", has_cost_of_writes_alone)
 
 
@@ -94,7 +94,7 @@ def test_consul_session_lasts_twice_its_ttl_and_any_front_end_releases_its_keys(
 
         def expire(session):
             key = f"{PREFIX}session/{session}"
-            require(3600 < store.get_item(key).ttl <= 7200, "not twice the TTL")
+            require(3600 < store.check(python_module().Check().get(key)).items[0].ttl <= 7200, "not twice the TTL")
             store.put(key, store.get(key), ttl=0.01)
         link.fill([f"held/{number}" for number in range(600)], "lock", Session=(ann := link.session(Behavior="delete")))
         link.put(f"kept?acquire={(bob := link.session())}")

@@ -24,7 +24,8 @@ def real_consul(place):
     ports = dict(zip(("server", "serf_lan"), local.free_ports(2)), http=int(address.split(":")[1]), dns=-1, grpc=-1,
                  serf_wan=-1)
     settings = write(place.path("consul.json"), json.dumps({"disable_update_check": True, "ports": ports}))
-    with running(["consul", "agent", "-dev", "-node=madkv", "-config-file", settings]), Consul(address) as link:
+    with open(place.path("consul.log"), "wb") as log, Consul(address) as link, \
+            running(["consul", "agent", "-dev", "-node=madkv", "-log-level=warn", "-config-file", settings], stderr=log):
         def has_registered():
             with contextlib.suppress(*BROKEN):
                 return b"passing" in link.call("GET", "/v1/health/node/madkv").body
@@ -37,8 +38,8 @@ def real_consul(place):
 class Twins:
     """Makes requests in Consul's indexes and IDs, and translates them for MadKV."""
 
-    def __init__(self, theirs, ours, chance):
-        self.theirs, self.ours, self.chance = theirs, ours, chance
+    def __init__(self, theirs, ours, log):
+        self.theirs, self.ours, self.log, self.chance = theirs, ours, log, random.Random(SEED)
         self.indexes, self.sessions = {0: 0, 1: 1}, {NO_SESSION: NO_SESSION}
         self.newest, self.seen = {}, {}
 
@@ -48,9 +49,10 @@ class Twins:
     def index(self, key):
         return self.chance.choice([0, 1, *[self.newest.get(key, 0)] * 3])
 
-    def step(self):
+    def step(self, is_first):
+        """Consul 1.7 may crash after a transaction that writes a key and then deletes its tree."""
         pick, key = self.chance.choice, self.chance.choice(KEYS)
-        verb = pick(VERBS)
+        verb = pick(VERBS if is_first else VERBS[:-1])
         return operation(verb, pick(PREFIXES) if "tree" in verb else key, pick([None, "x", "y"]), Flags=pick([0, 0, 7]),
                          Index=self.index(key), Session=pick(["", *[self.session()] * 9]))
 
@@ -66,7 +68,7 @@ class Twins:
             *[("GET", f"kv/{key}", pick([{}, {}, {"raw": ""}, {"consistent": ""}, {"stale": ""}]), None)] * 4,
             *[("GET", f"kv/{prefix}", pick([{"recurse": ""}, {"recurse": ""}, {"keys": ""}, {},
                                             {"keys": "", "separator": pick(["/", "b", "/c"])}]), None)] * 5,
-            *[("PUT", "txn", {}, [self.step() for _ in range(pick([0, 1, 1, 1, 2, 2, 4]))])] * 6,
+            *[("PUT", "txn", {}, [self.step(at == 0) for at in range(pick([0, 1, 1, 1, 2, 2, 4]))])] * 6,
             ("DELETE", f"kv/{key}", pick([{}, {"cas": self.index(key)}]), None),
             pick([("DELETE", f"kv/{prefix}", {"recurse": ""}, None), ("GET", "session/list", {}, None)]),
             ("PUT", "session/create", {}, about), ("PUT", f"session/destroy/{self.session()}", {}, None),
@@ -126,23 +128,21 @@ class Twins:
             return url, link.call(method, url, json.dumps(body) if isinstance(body, list) else body)
         url, theirs = ask(self.theirs, path, parameters, body)
         _, ours = ask(self.chance.choice(self.ours), *self.translated([path, parameters, body]))
-        try:
-            require(theirs.status == ours.status, "another status")
-            self.match_header(url, theirs, ours)
-            if path == "session/list":   # the order of random IDs differs
-                self.match(*(sorted(reply.json, key=lambda one: one["CreateIndex"]) for reply in (theirs, ours)))
-            elif theirs.headers["Content-Type"] == "application/json":
-                self.match(theirs.json, ours.json, is_write=path == "txn")
-            elif ours.status in (200, 404) or b"session" in theirs.body:
-                require(self.translated(theirs.body.decode()) == ours.body.decode(), "another text")
-        except Exception:
-            print(f"seed {SEED}: {request}\nConsul: {theirs.status} {theirs.body}\nMadKV: {ours.status} {ours.body}")
-            raise
+        print(request, f"\n  Consul: {theirs.status} {theirs.body}\n  MadKV: {ours.status} {ours.body}", file=self.log)
+        require(theirs.status == ours.status, "another status")
+        self.match_header(url, theirs, ours)
+        if path == "session/list":   # the order of random IDs differs
+            self.match(*(sorted(reply.json, key=lambda one: one["CreateIndex"]) for reply in (theirs, ours)))
+        elif theirs.headers["Content-Type"] == "application/json":
+            self.match(theirs.json, ours.json, is_write=path == "txn")
+        elif ours.status in (200, 404) or b"session" in theirs.body:
+            require(self.translated(theirs.body.decode()) == ours.body.decode(), "another text")
 
 
 def test_consul_and_madkv_answer_random_requests_alike(place):
-    with real_consul(place) as (_, theirs), two_agents(place, replicas=1) as (_, agents):
-        twins = Twins(theirs, [agent.consul() for agent in agents], random.Random(SEED))
+    with real_consul(place) as (_, theirs), two_agents(place, replicas=1) as (_, agents), \
+            open(place.path("requests"), "w", encoding="utf-8") as log:
+        twins = Twins(theirs, [agent.consul() for agent in agents], log)
         for _ in range(count := 20000 if IS_NIGHTLY else 5000):
             twins.compare()
         ours = [twins.indexes[index] for index in sorted(twins.indexes)]

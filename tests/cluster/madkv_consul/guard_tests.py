@@ -48,7 +48,7 @@ def test_consul_port_is_closed_to_web_pages(place):
 def test_consul_port_needs_a_token_beyond_loopback(place):
     store = ["--server_addrs", nobody()]
     for flags, words in ((["--consul_listen", "0.0.0.0:8500"], "--token_file"), (["--consul_listen", "x"], "'x'"),
-                         (["--consul_prefix", ""], "1 to 64"), (["--consul_prefix", "p" * 65], "1 to 64")):
+                         (["--consul_prefix", ""], "''"), (["--consul_prefix", "p" * 65], "1 to 64")):
         run("madkv-http", store + flags).refused(EXIT_USAGE, flags[0], words)
     run("madkv-http", store, env={"MADKV_CONSUL_LISTEN": "127.0.0.1:3680"}).refused(4, "--consul_listen")
     with served(place, "--token_file", write(place.path("token"), TOKEN), "--tls_cert_file", certify(place, "front"),
