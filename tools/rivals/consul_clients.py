@@ -44,11 +44,11 @@ def ask(port: int, method: str, path: str, body: str | None = None) -> tuple[byt
 
 @contextlib.contextmanager
 def madkv() -> Iterator[redis_clients.Server]:
-    own, port = local.free_ports(2)
-    flags = ("--listen", f"{local.HOST}:{own}", "--consul_listen", f"{local.HOST}:{port}")
+    ports = local.free_ports(2)
+    flags = ("--listen", f"{local.HOST}:{ports[0]}", "--consul_listen", f"{local.HOST}:{ports[1]}")
     with Measured(rf=3) as cluster, running(cluster.command("madkv-http", *flags)) as process:
         wait_listening(process, flags[-1], "madkv-http does not serve")
-        yield redis_clients.Server(port, [process.pid, *cluster.pids()])
+        yield redis_clients.Server(ports[1], [process.pid, *cluster.pids()])
 
 
 @contextlib.contextmanager
@@ -125,5 +125,5 @@ def medians(seconds: float, runs: int) -> dict[str, Any]:
 
 def as_table(found: dict[str, Any], caption: str) -> str:
     return pages.table(["server", *COLUMNS.values(), f"ms to wake {QUERIES:,} queries"],
-                       [[name, *(pages.with_p99(cells[column]) for column in COLUMNS), f"{cells['puts']['wake_ms']:.0f}"]
-                        for name, cells in found.items()], caption)
+                       [[name, *(pages.with_p99(cells[column]) for column in COLUMNS),
+                         pages.rounded(cells["puts"]["wake_ms"])] for name, cells in found.items()], caption)

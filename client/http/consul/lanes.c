@@ -22,14 +22,14 @@ struct lane {
     size_t batch_count; /* that run */
 };
 
-enum stage { BEGINS, READS, COMMITS, ENDS };
+enum stage { PEEKS, BEGINS, READS, COMMITS, ENDS };
 
 /* One transaction. */
 struct batch {
     struct lanes *lanes;        /* its owner */
     struct lane *lane;          /* that it runs in */
     struct jobs jobs;           /* in the order of their runs */
-    struct madkv_tx *tx;        /* owned */
+    struct madkv_tx *tx;        /* owned; NULL while it peeks */
     struct view *view;          /* of the transaction's present run; owned */
     enum stage stage;           /* which call of `tx` is under way */
     struct store_ticket ticket; /* of its request */
@@ -72,7 +72,7 @@ static enum madkv_tx_status end(struct batch *self, const struct failure *failur
     while (!TAILQ_EMPTY(&self->jobs))
         end_job(TAILQ_FIRST(&self->jobs), failure);
     self->stage = ENDS;
-    return madkv_tx_end(self->tx);
+    return self->tx == NULL ? MADKV_TX_OK : madkv_tx_end(self->tx);
 }
 
 /* A time-out was that of the oldest job, so younger ones try again. */
@@ -110,8 +110,21 @@ static void batch_free(struct batch *self)
 
 /* --- its steps -------------------------------------------------------------------------------- */
 
+/* Returns what is left of the oldest job's time-out; 0: there is no limit. */
+static int64_t left_ms(const struct batch *self)
+{
+    const struct job *oldest = TAILQ_FIRST(&self->jobs);
+    const int64_t timeout_ms = self->lanes->front->settings.timeout_ms;
+    if (oldest == NULL || timeout_ms == 0)
+        return timeout_ms;
+    const int64_t rest_ms = oldest->deadline_ms - loop_now_ms();
+    return rest_ms > 0 ? rest_ms : 1;
+}
+
 static enum madkv_tx_status begin(struct batch *self)
 {
+    if (self->tx == NULL)
+        self->tx = wire_or_die(madkv_tx_open(left_ms(self)), 0);
     view_free(&self->view);
     self->view = view_new(self->lanes->front->settings.consul_prefix);
     self->stage = BEGINS;
@@ -139,6 +152,23 @@ static void take_pairs(struct batch *self)
     view_end_fetch(self->view);
 }
 
+/* A full disk takes a write with a TTL only if a guard shows that the value does not grow. */
+static enum madkv_tx_status put(struct batch *self, const struct madkv_effect *write)
+{
+    const struct madkv_guard same = {.kind = MADKV_HAS_VALUE,
+                                     .key = write->key,
+                                     .key_size = write->key_size,
+                                     .value = write->value,
+                                     .value_size = write->value_size};
+    const bool is_renewal = TAILQ_FIRST(&self->jobs)->task.kind == TASK_RENEW;
+    const enum madkv_tx_status status =
+        is_renewal ? madkv_tx_require(self->tx, &same, 1) : MADKV_TX_OK;
+    if (status != MADKV_TX_OK)
+        return status;
+    return madkv_tx_put(self->tx, write->key, write->key_size, write->value, write->value_size,
+                        write->life_ms);
+}
+
 static enum madkv_tx_status commit(struct batch *self)
 {
     enum madkv_tx_status status = MADKV_TX_OK;
@@ -147,34 +177,27 @@ static enum madkv_tx_status commit(struct batch *self)
     for (size_t at = 0; status == MADKV_TX_OK && view_next_write(self->view, &at, &write);)
         status = write.kind == MADKV_DO_DELETE
                      ? madkv_tx_delete(self->tx, write.key, write.key_size)
-                     : madkv_tx_put(self->tx, write.key, write.key_size, write.value,
-                                    write.value_size, write.life_ms);
+                     : put(self, &write);
     return status == MADKV_TX_OK ? madkv_tx_commit(self->tx) : status;
 }
 
-static enum madkv_tx_status run_jobs(struct batch *self)
+static void run_rules(struct batch *self)
 {
     struct timespec now;
-    if (TAILQ_EMPTY(&self->jobs))
-        return end(self, NULL);
-    if (self->stage == READS)
-        take_pairs(self);
     clock_gettime(CLOCK_REALTIME, &now);
     const uint64_t now_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
     for (struct job *job = TAILQ_FIRST(&self->jobs); job != NULL; job = TAILQ_NEXT(job, link))
         rules_run(self->view, &job->task, now_us);
-    return view_miss_count(self->view) > 0 ? fetch(self) : commit(self);
 }
 
-/* Returns what is left of the oldest job's time-out; 0: there is no limit. */
-static int64_t left_ms(const struct batch *self)
+static enum madkv_tx_status run_jobs(struct batch *self)
 {
-    const struct job *oldest = TAILQ_FIRST(&self->jobs);
-    const int64_t timeout_ms = self->lanes->front->settings.timeout_ms;
-    if (oldest == NULL || timeout_ms == 0)
-        return timeout_ms;
-    const int64_t rest_ms = oldest->deadline_ms - loop_now_ms();
-    return rest_ms > 0 ? rest_ms : 1;
+    if (TAILQ_EMPTY(&self->jobs))
+        return end(self, NULL);
+    if (self->stage == READS)
+        take_pairs(self);
+    run_rules(self);
+    return view_miss_count(self->view) > 0 ? fetch(self) : commit(self);
 }
 
 /* A commit gets a whole time-out, since a short one would leave many outcomes unknown. */
@@ -211,6 +234,7 @@ static enum madkv_tx_status go_on(struct batch *self, enum madkv_tx_status statu
     case MADKV_TX_OK:
         return self->stage == COMMITS ? end(self, NULL) : run_jobs(self);
     case MADKV_TX_CONFLICT:
+    case MADKV_TX_NOT_HELD: /* the session has ended since it was read */
         return begin(self);
     case MADKV_TX_INVALID:
         return divide(self);
@@ -240,12 +264,44 @@ static void advance(struct batch *self, enum madkv_tx_status status)
     batch_free(self);
 }
 
+/* Most reads of an entry need only its own key. A plain get of that costs less than a transaction. */
+static void peek(struct batch *self)
+{
+    struct store *store = self->lanes->front->store;
+    size_t count;
+    self->view = view_new(self->lanes->front->settings.consul_prefix);
+    run_rules(self);
+    const struct madkv_bytes *key = view_missed_keys(self->view, &count);
+    store_choose(store, &self->ticket, left_ms(self));
+    const enum madkv_outcome outcome = madkv_start(self->ticket.kv, MADKV_GET, key->data, key->size,
+                                                   NULL, 0, &self->ticket.number);
+    if (outcome == MADKV_OK)
+        store_expect(store, &self->ticket);
+    else
+        advance(self, fail_call(self, outcome));
+}
+
+static enum madkv_tx_status end_peek(struct batch *self, const struct madkv_result *result)
+{
+    size_t count;
+    const struct madkv_bytes *key = view_missed_keys(self->view, &count);
+    if (result->found)
+        view_take(self->view, span_of(key->data, key->size),
+                  span_of(result->value.data, result->value.size));
+    view_end_fetch(self->view);
+    run_rules(self);
+    return view_miss_count(self->view) == 0 ? end(self, NULL) : begin(self);
+}
+
 static void hear(void *owner, const struct madkv_result *result)
 {
     struct batch *self = owner;
-    advance(self, result->outcome == MADKV_OK
-                      ? madkv_tx_resume(self->tx, result->value.data, result->value.size)
-                      : fail_call(self, result->outcome));
+    if (result->outcome != MADKV_OK)
+        advance(self, fail_call(self, result->outcome));
+    else if (self->stage == PEEKS)
+        advance(self, end_peek(self, result));
+    else
+        advance(self, madkv_tx_resume(self->tx, result->value.data, result->value.size));
 }
 
 static void end_pause(void *owner)
@@ -283,8 +339,10 @@ static void start_batch(struct lanes *self, struct lane *lane)
         TAILQ_INSERT_TAIL(&batch->jobs, job, link);
         job->batch = batch;
     }
-    batch->tx = wire_or_die(madkv_tx_open(left_ms(batch)), 0);
-    advance(batch, begin(batch));
+    if (TAILQ_FIRST(&batch->jobs)->task.kind == TASK_GET)
+        peek(batch);
+    else
+        advance(batch, begin(batch));
 }
 
 static void start_batches(void *owner)

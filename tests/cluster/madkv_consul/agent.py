@@ -58,8 +58,8 @@ class Consul(Web):
         return self.call("PUT", "/v1/txn", json.dumps(operations))
 
     def fill(self, keys, verb="set", **fields):
-        for at in range(0, len(keys), 128):
-            self.transact(*(operation(verb, key, **fields) for key in keys[at:at + 128])).done()
+        for first in range(0, len(keys), 128):
+            self.transact(*(operation(verb, key, **fields) for key in keys[first:first + 128])).done()
 
     def session(self, **fields):
         return self.call("PUT", "/v1/session/create", {"TTL": "1h", "LockDelay": "0s", **fields}).done()["ID"]

@@ -3,9 +3,12 @@
 import select
 import signal
 
+from disk_tests import on_small_disks
 from harness import nobody, service
+from identity_tests import admin, exchange_disks
 from madkv_consul.agent import NO_SESSION, PREFIX, Agent, index_of, operation, require_refusal, served, two_agents
 from madkv_consul.agent import value_of
+from space_tests import take_all_space
 from lab import cluster as local
 from lab.checks import at_once, figure, require, wait_until
 from lab.guests import python_module
@@ -88,9 +91,8 @@ def test_consul_queries_on_other_keys_read_nothing(place):
 
 
 def test_consul_session_lasts_twice_its_ttl_and_any_front_end_releases_its_keys(place):
-    with two_agents(place, replicas=1) as (cluster, (agent, other)), \
-            python_module().Client(cluster.manager_addrs, timeout=60) as store:
-        link = agent.consul()
+    with two_agents(place, replicas=1) as (cluster, (agent, other)):
+        link, store = agent.consul(), python_module().Client(cluster.manager_addrs, timeout=60)
 
         def expire(session):
             key = f"{PREFIX}session/{session}"
@@ -166,6 +168,33 @@ def test_consul_write_that_may_still_commit_says_so(place):
             require(reply.status == 500, reply)
             return reply.headers["MadKV-Outcome"] == "unknown" and reply
         require_refusal(wait_until("unknown", write_without_majority, 120), 500, "outcome unknown", outcome="unknown")
+
+
+def test_consul_session_is_renewed_on_a_full_disk(place):
+    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"), \
+            Agent(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "2") as agent:
+        link = agent.consul()
+        session = wait_until("made", lambda: (reply := link.call("PUT", "/v1/session/create", {"TTL": "1h"})).status ==
+                             200 and reply.json["ID"])
+        take_all_space(cluster, "s0.0")
+        wait_until("full", lambda: b"no room" in link.call("PUT", "/v1/session/create", {"TTL": "1h"}).body)
+        wait_until("renewed", lambda: link.call("PUT", f"/v1/session/renew/{session}").status == 200)
+
+
+def test_consul_front_end_follows_a_restore_and_uses_no_index_twice(place):
+    with two_agents(place, partitions=1, replicas=1) as (cluster, (agent, _)):
+        link = agent.consul()
+        link.put(f"k?acquire={(session := link.session())}", "old")
+        admin(cluster, "backup", place.path("backup"))
+        require(link.destroy(session) and link.put("k", "lost"), "not put")
+        lost, waiter = link.entry("k")["ModifyIndex"], agent.block("/v1/kv/k")
+        exchange_disks(cluster, ".lost")
+        admin(cluster, "restore", place.path("backup"))
+        require((reply := waiter.reply()).status == 500 or value_of(reply.done()[0]) == "old", reply)
+        wait_until("restored", lambda: link.get(f"k?raw&index={lost}").body == b"old")
+        waiter = agent.block("/v1/kv/k")
+        require(link.entry("k")["Session"] == session and link.put("k", "new"), "the lock is not restored")
+        require(index_of(waiter.reply()) > lost, "an index is used twice")
 
 
 def test_consul_query_gets_its_answer_when_the_front_end_ends(place):

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import random
+import urllib.parse
 
 from harness import IS_NIGHTLY, SEED, nobody, say
 from madkv_consul.agent import NO_SESSION, Consul, index_of, need, operation, recipe, two_agents
@@ -25,7 +26,7 @@ def real_consul(place):
                  serf_wan=-1)
     settings = write(place.path("consul.json"), json.dumps({"disable_update_check": True, "ports": ports}))
     with open(place.path("consul.log"), "wb") as log, Consul(address) as link, \
-            running(["consul", "agent", "-dev", "-node=madkv", "-log-level=warn", "-config-file", settings], stderr=log):
+            running(["consul", "agent", "-dev", "-node=madkv", "-config-file", settings], stderr=log):
         def has_registered():
             with contextlib.suppress(*BROKEN):
                 return b"passing" in link.call("GET", "/v1/health/node/madkv").body
@@ -39,7 +40,7 @@ class Twins:
     """Makes requests in Consul's indexes and IDs, and translates them for MadKV."""
 
     def __init__(self, theirs, ours, log):
-        self.theirs, self.ours, self.log, self.chance = theirs, ours, log, random.Random(SEED)
+        self.links, self.log, self.chance = (theirs, ours), log, random.Random(SEED)
         self.indexes, self.sessions = {0: 0, 1: 1}, {NO_SESSION: NO_SESSION}
         self.newest, self.seen = {}, {}
 
@@ -120,14 +121,16 @@ class Twins:
             if ours.status == 200 and "kv/" in url and "recurse" not in url and "keys" not in url:
                 self.match(index_of(theirs), index_of(ours), "ModifyIndex")
 
-    def compare(self):
-        method, path, parameters, body = request = self.request()
+    def compare(self, request):
+        method, path, parameters, body = request
+        if path == "txn":   # so that `match` knows all indexes from before
+            self.compare(("GET", "kv/", {"recurse": ""}, None))
 
         def ask(link, path, parameters, body):
-            url = f"/v1/{path.replace('é', '%C3%A9')}?" + "&".join(f"{name}={value}" for name, value in parameters.items())
+            url = f"/v1/{urllib.parse.quote(path)}?{urllib.parse.urlencode(parameters)}"
             return url, link.call(method, url, json.dumps(body) if isinstance(body, list) else body)
-        url, theirs = ask(self.theirs, path, parameters, body)
-        _, ours = ask(self.chance.choice(self.ours), *self.translated([path, parameters, body]))
+        url, theirs = ask(self.links[0], path, parameters, body)
+        _, ours = ask(self.chance.choice(self.links[1]), *self.translated([path, parameters, body]))
         print(request, f"\n  Consul: {theirs.status} {theirs.body}\n  MadKV: {ours.status} {ours.body}", file=self.log)
         require(theirs.status == ours.status, "another status")
         self.match_header(url, theirs, ours)
@@ -144,7 +147,7 @@ def test_consul_and_madkv_answer_random_requests_alike(place):
             open(place.path("requests"), "w", encoding="utf-8") as log:
         twins = Twins(theirs, [agent.consul() for agent in agents], log)
         for _ in range(count := 20000 if IS_NIGHTLY else 5000):
-            twins.compare()
+            twins.compare(twins.request())
         ours = [twins.indexes[index] for index in sorted(twins.indexes)]
         require(ours == sorted(set(ours)), "the indexes have another order")
         say(f"{count} requests, {len(ours)} indexes and {len(twins.sessions)} sessions")

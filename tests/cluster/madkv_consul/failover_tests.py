@@ -49,8 +49,9 @@ class Caller:
             require(time.monotonic() < deadline, f"no answer to {request}")
         return reply, is_unsure
 
-    def note(self, began, kind, key, value, result):
-        self.calls.append(Call(self.number, began, result and time.monotonic_ns(), kind, key, value, result))
+    def note(self, began, call, result):
+        """`call`: its kind, key and value."""
+        self.calls.append(Call(self.number, began, result and time.monotonic_ns(), *call, result))
         if not result:
             self.number = next(NUMBERS)   # its call stays open
 
@@ -61,7 +62,7 @@ class Swapper(Caller):
     def read(self, key):
         began, (reply, _) = time.monotonic_ns(), self.insist("GET", f"kv/{key}")
         seen = "-" if reply.status == 404 else "=" + value_of(reply.done()[0])
-        self.note(began, "GET", key, None, seen)
+        self.note(began, ("GET", key, None), seen)
         return seen, index_of(reply) if reply.status == 200 else 0
 
     def step(self):
@@ -69,11 +70,11 @@ class Swapper(Caller):
         value, began = f"c{self.number}.{len(self.calls)}", time.monotonic_ns()
         reply = self.ask("PUT", f"kv/{key}?cas={index}", value)
         if reply in (None, REFUSED):
-            self.note(began, "SWAP", key, value, reply)
+            self.note(began, ("SWAP", key, value), reply)
         elif reply.done():
-            self.note(began, "SWAP", key, value, seen)
+            self.note(began, ("SWAP", key, value), seen)
         else:
-            self.note(began, "SWAP", key, value, REFUSED)
+            self.note(began, ("SWAP", key, value), REFUSED)
             require(self.read(key)[1] > index, "a cas with the right index has got false")
 
 
@@ -86,7 +87,7 @@ class Holder(Caller):
 
     def look(self):
         began, (reply, _) = time.monotonic_ns(), self.insist("GET", "kv/lock")
-        self.note(began, "GET", "lock", None, "=" + reply.done()[0].get("Session", "free"))
+        self.note(began, ("GET", "lock", None), "=" + reply.done()[0].get("Session", "free"))
 
     def step(self):
         self.session = self.session or self.insist("PUT", "session/create", {"TTL": "1h", "LockDelay": 0})[0].json["ID"]
@@ -95,13 +96,13 @@ class Holder(Caller):
             self.refusals.append((first, time.monotonic_ns()))
             self.look()
             return
-        self.note(first, "SWAP", "lock", session, "=free")
+        self.note(first, ("SWAP", "lock", session), "=free")
         self.look()
         began, self.session = time.monotonic_ns(), self.chance.choice([None, session])
         reply, is_unsure = self.insist("PUT", f"kv/lock?release={session}" if self.session else
                                        f"session/destroy/{session}")
         require(reply.done() or is_unsure, "the holder's release has got false")
-        self.note(began, "SWAP", "lock", "free", "=" + session)
+        self.note(began, ("SWAP", "lock", "free"), "=" + session)
         self.tenures.append((first, time.monotonic_ns()))
 
 
@@ -118,7 +119,7 @@ def test_consul_histories_of_cas_and_locks_are_linearizable_under_kills_and_a_re
         swappers, holders = [Swapper(agents) for _ in range(4)], [Holder(agents) for _ in range(3)]
         began = time.monotonic_ns()
         holders[0].insist("PUT", "kv/lock")
-        holders[0].note(began, "PUT", "lock", "free", "not_found")
+        holders[0].note(began, ("PUT", "lock", "free"), "not_found")
 
         def progress():
             return (sum(call.op == "SWAP" and call.result not in (None, REFUSED)

@@ -2,11 +2,11 @@
 
 import contextlib
 import http.client
-import os
 import ssl
 
 from harness import EXIT_USAGE, in_own_network, nobody, run
-from madkv_consul.agent import PREFIX, Agent, Consul, operation, require_refusal, served, two_agents
+from keys_tests import keyed_cluster, make_keys
+from madkv_consul.agent import PREFIX, Agent, Consul, operation, require_refusal, served
 from madkv_http.guard_tests import PAGE, TOKEN
 from madkv_http.running_tests import certify
 from madkv_http.web import ANSWER_TIMEOUT_S
@@ -64,7 +64,7 @@ def test_consul_port_needs_a_token_beyond_loopback(place):
 
 
 def test_consul_port_keeps_to_its_prefix_and_reports_a_foreign_key(place):
-    with two_agents(place, partitions=1, replicas=1) as (cluster, (agent, _)), \
+    with place.cluster(1, 1, 1) as cluster, Agent(place, "--manager_addrs", cluster.manager_addrs) as agent, \
             python_module().Client(cluster.manager_addrs, timeout=60) as store, \
             Agent(place, "--manager_addrs", cluster.manager_addrs, "--consul_prefix", "p" * 64) as other:
         require(store.count() == 0, "an unused port has written")
@@ -79,12 +79,9 @@ def test_consul_port_keeps_to_its_prefix_and_reports_a_foreign_key(place):
 
 
 def test_consul_port_works_with_a_credential_for_its_prefix(place):
-    keys = place.path("keys")
-    run("madkv-admin", ["keys", "new", keys]).succeeded()
+    keys = make_keys(place)
     run("madkv-admin", ["keys", "add", keys, "vault", "write", "--prefix", "vault/"]).succeeded()
-    os.environ["MADKV_KEY_FILE"] = f"{keys}/admin.key"
-    with place.cluster(1, 2, 1, manager_args=["--keys", keys], server_args=["--keys", keys]) as cluster, \
-            contextlib.ExitStack() as stack:
+    with keyed_cluster(place, keys, managers=1, partitions=2, rf=1) as cluster, contextlib.ExitStack() as stack:
         inside, outside = (stack.enter_context(Agent(place, "--manager_addrs", cluster.manager_addrs, "--key_file",
                                                      f"{keys}/vault.key", "--consul_prefix", prefix))
                            for prefix in ("vault/consul/", PREFIX))

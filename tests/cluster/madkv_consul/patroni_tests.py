@@ -33,12 +33,14 @@ class Node:
         self.name, self.address, self.log, api = name, nobody(), place.path(f"{name}.log"), nobody()
         self.programs = find_postgresql()
         settings = {
-            "scope": "db", "name": name, "restapi": {"listen": api, "connect_address": api}, "watchdog": {"mode": "off"},
+            "scope": "db", "name": name, "restapi": {"listen": api, "connect_address": api},
+            "watchdog": {"mode": "off"},
             "bootstrap": {"dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 9},
                           "initdb": ["no-sync", {"locale": "C"}, {"auth": "trust"}]},
             "postgresql": {
                 "listen": self.address, "connect_address": self.address, "data_dir": place.path(name),
-                "bin_dir": self.programs, "pgpass": place.path(f"{name}.pgpass"), "basebackup": [{"checkpoint": "fast"}],
+                "bin_dir": self.programs, "pgpass": place.path(f"{name}.pgpass"),
+                "basebackup": [{"checkpoint": "fast"}],
                 "parameters": {"unix_socket_directories": "", "fsync": "off", "shared_buffers": "8MB", "jit": "off",
                                "dynamic_shared_memory_type": "mmap"},
                 "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "copier"}}}}

@@ -23,6 +23,13 @@ def kill_leaders(cluster):
         come_back(cluster, dead)
 
 
+@contextlib.contextmanager
+def followed(place):
+    with two_agents(place) as (cluster, agents):
+        with Follower(place, cluster) as follower:
+            yield cluster, agents, follower
+
+
 def note_moment(follower):
     """Returns a time that restores the present."""
     follower.catch_up()
@@ -77,7 +84,7 @@ class Tofu:
 def test_opentofu_keeps_its_state_and_its_lock_and_works_after_a_restore(place):
     need("tofu")
     os.environ["HOME"] = place.directory
-    with two_agents(place) as (cluster, agents), Follower(place, cluster) as follower:
+    with followed(place) as (cluster, agents, follower):
         ann, bob = Tofu(place, "ann", agents[0]), Tofu(place, "bob", agents[1])
         with running([*ann.command, *ann.applying("red")]) as first:
             wait_until("applying", lambda: os.path.exists(place.path("began")), LIMIT_S)
@@ -154,7 +161,7 @@ class Vault:
 def test_vault_has_a_standby_and_works_after_a_restore(place):
     need("vault")
     os.environ["HOME"] = place.directory
-    with two_agents(place) as (cluster, agents), Follower(place, cluster) as follower:
+    with followed(place) as (cluster, agents, follower):
         ann, bob = Vault(place, "ann", agents[0]), Vault(place, "bob", agents[1])
         with ann.running() as active:
             keys = ann.set_up()
@@ -181,7 +188,8 @@ def test_vault_has_a_standby_and_works_after_a_restore(place):
 def test_vault_lists_a_folder_of_100000_keys(place):
     need("vault")
     os.environ["HOME"] = place.directory
-    with two_agents(place) as (_, (agent, _)), (vault := Vault(place, "ann", agent)).running():
+    with place.cluster(1, 2, 3) as cluster, Agent(place, "--manager_addrs", cluster.manager_addrs) as agent, \
+            (vault := Vault(place, "ann", agent)).running():
         vault.set_up()
         vault.swap(None, "red")
         link = agent.consul()
@@ -209,7 +217,8 @@ def test_traefik_follows_its_routes(place):
             link.put("traefik/http/routers/kv/service", "kv")
             for served, other in (("/live", "/ready"), ("/ready", "/live")):
                 link.put("traefik/http/routers/kv/rule", f"Path(`{served}`)")
-                wait_until("routed", lambda paths=(served, other): list(map(status_of, paths)) == [200, 404] or hold(0.2))
+                wait_until("routed",
+                           lambda paths=(served, other): list(map(status_of, paths)) == [200, 404] or hold(0.2))
                 kill_leaders(cluster)
 
 
