@@ -24,6 +24,13 @@ static struct wire_writer begin_writing(uint32_t field_count)
     return out;
 }
 
+static struct buf *end_writing(struct wire_writer *out)
+{
+    struct buf *bytes = wire_writer_take(out);
+    wire_writer_free(out);
+    return bytes;
+}
+
 static struct wire_reader begin_reading(struct span bytes, uint32_t field_count)
 {
     struct wire_reader in = wire_reader_of(bytes);
@@ -44,7 +51,7 @@ struct buf *record_encode_entry(const struct entry *entry)
     wire_write_bool(&out, entry->release.deletes);
     wire_write_uint(&out, entry->release.delay_ns);
     wire_write_bin(&out, entry->value);
-    return wire_writer_take(&out);
+    return end_writing(&out);
 }
 
 bool record_decode_entry(struct span bytes, struct entry *entry)
@@ -72,7 +79,7 @@ struct buf *record_encode_session(const struct session *session)
     wire_write_uint(&out, session->ttl_ns);
     wire_write_bin(&out, session->ttl);
     wire_write_bin(&out, session->name);
-    return wire_writer_take(&out);
+    return end_writing(&out);
 }
 
 bool record_decode_session(struct span bytes, struct session *session)
@@ -93,7 +100,7 @@ struct buf *record_encode_indexes(const struct indexes *indexes)
     struct wire_writer out = begin_writing(2);
     wire_write_uint(&out, indexes->changed);
     wire_write_uint(&out, indexes->deleted);
-    return wire_writer_take(&out);
+    return end_writing(&out);
 }
 
 bool record_decode_indexes(struct span bytes, struct indexes *indexes)

@@ -32,7 +32,8 @@ static const struct {
                           "and register_service: false in Patroni"},
     {"/v1/agent/check",
      "MadKV makes no health checks; set disable_registration = \"true\" in Vault"},
-    {"/v1/catalog", "MadKV has no catalog; in Traefik, use the provider consul, not consulCatalog"},
+    {"/v1/catalog", "MadKV has no catalog; set disable_registration = \"true\" in Vault, and use "
+                    "the provider consul in Traefik"},
     {"/v1/health", "MadKV makes no health checks; in Traefik, use the provider consul, not "
                    "consulCatalog"},
     {"/v1/acl", "MadKV has no ACLs; --token_file sets the one token"},
