@@ -11,7 +11,7 @@ from package_tests import built_packages, packages_locked
 from lab import cluster as local
 from lab.processes import read
 
-FUZZERS = [f"tests/fuzz/fuzz-{name}" for name in ("decoders", "replay", "lines", "handshake")]
+FUZZERS = [f"tests/fuzz/fuzz-{name}" for name in ("decoders", "replay", "lines", "handshake", "consul")]
 
 pytestmark = pytest.mark.step("builds")
 

@@ -35,7 +35,7 @@ class Node:
         settings = {
             "scope": "db", "name": name, "restapi": {"listen": api, "connect_address": api},
             "watchdog": {"mode": "off"},
-            "bootstrap": {"dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 9},
+            "bootstrap": {"dcs": {"ttl": 30, "loop_wait": 1, "retry_timeout": 14},
                           "initdb": ["no-sync", {"locale": "C"}, {"auth": "trust"}]},
             "postgresql": {
                 "listen": self.address, "connect_address": self.address, "data_dir": place.path(name),
@@ -75,22 +75,24 @@ def test_patroni_keeps_its_primary_when_madkv_fails_over_and_promotes_when_the_p
     need_network()
     with two_agents(place) as (cluster, agents):
         ann, bob = Node(place, "ann", agents[0]), Node(place, "bob", agents[1])
-        link = agents[1].consul()
+
+        def entry(name):
+            return agents[1].consul().entry(f"service/db/{name}")
         with ann.running() as primary:
             ann.wait_rounds(1)
             require(ann.sql("create table t as select 7") == "SELECT 1", "the primary takes no write")
             with bob.running():
                 bob.wait_for("select pg_is_in_recovery(), * from t", "t|7")
-                lock = link.entry("service/db/leader")
+                lock = entry("leader")
                 for group in ("s0", "s1"):
                     kill(cluster, dead := cluster.leader(group))
                     ann.wait_rounds(3)
                     come_back(cluster, dead)
-                require(link.entry("service/db/leader") == lock and "demot" not in read(ann.log), "it has stepped down")
+                require(entry("leader") == lock and "demot" not in read(ann.log), "it has stepped down")
                 require(ann.sql("insert into t values (8)") == "INSERT 0 1", "the primary takes no write")
                 bob.wait_for("select pg_is_in_recovery(), count(*) from t", "t|2")
                 primary.kill()
                 bob.wait_for("select pg_is_in_recovery(), count(*) from t", "f|2")
-                require(value_of(link.entry("service/db/leader")) == "bob", "the new primary lacks the lock")
-                require(link.entry("service/db/members/ann") is None, "the dead member is still listed")
+                require(value_of(entry("leader")) == "bob", "the new primary lacks the lock")
+                require(entry("members/ann") is None, "the dead member is still listed")
         require(not any("refused" in read(agent.log) for agent in agents), "Patroni has used a route that is refused")

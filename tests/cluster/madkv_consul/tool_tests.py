@@ -216,7 +216,7 @@ def test_traefik_follows_its_routes(place):
             link.put("traefik/http/services/kv/loadbalancer/servers/0/url", f"http://{agents[1].address}")
             link.put("traefik/http/routers/kv/service", "kv")
             for served, other in (("/live", "/ready"), ("/ready", "/live")):
-                link.put("traefik/http/routers/kv/rule", f"Path(`{served}`)")
+                agents[1].consul().put("traefik/http/routers/kv/rule", f"Path(`{served}`)")
                 wait_until("routed",
                            lambda paths=(served, other): list(map(status_of, paths)) == [200, 404] or hold(0.2))
                 kill_leaders(cluster)
