@@ -96,6 +96,13 @@ void entries_store_session(struct run *run, const struct session *session)
 
 /* --- entries ---------------------------------------------------------------------------------- */
 
+static void put(struct run *run, const char *folder, struct span key, struct buf *value,
+                uint64_t ttl_ms)
+{
+    struct record_name room;
+    view_put(run->view, folder, record_name(key, &room), value, ttl_ms);
+}
+
 static void note_holder(struct run *run, const struct entry *entry, bool holds)
 {
     char folder[sizeof RECORD_HELD + RECORD_ID_BYTES + 1];
@@ -103,7 +110,7 @@ static void note_holder(struct run *run, const struct entry *entry, bool holds)
         return;
     snprintf(folder, sizeof folder, RECORD_HELD "%.*s/", RECORD_ID_BYTES,
              (const char *)entry->session.data);
-    view_put(run->view, folder, entry->key, holds ? buf_copy(span_text("")) : NULL, MADKV_EVER);
+    put(run, folder, entry->key, holds ? buf_copy(span_text("")) : NULL, MADKV_EVER);
 }
 
 void entries_store(struct run *run, const struct entry *old, struct entry *entry)
@@ -118,7 +125,7 @@ void entries_store(struct run *run, const struct entry *old, struct entry *entry
     note_change(run, indexes_name(entry->key, name), false);
     entry->created = old->modified != 0 ? old->created : run->index;
     entry->modified = run->index;
-    view_put(run->view, RECORD_ENTRIES, entry->key, record_encode_entry(entry), MADKV_EVER);
+    put(run, RECORD_ENTRIES, entry->key, record_encode_entry(entry), MADKV_EVER);
     if (!has_same_holder) {
         note_holder(run, old, false);
         note_holder(run, entry, true);
@@ -131,7 +138,7 @@ void entries_remove(struct run *run, const struct entry *old)
     if (old->modified == 0)
         return;
     note_change(run, indexes_name(old->key, name), true);
-    view_put(run->view, RECORD_ENTRIES, old->key, NULL, MADKV_EVER);
+    put(run, RECORD_ENTRIES, old->key, NULL, MADKV_EVER);
     note_holder(run, old, false);
 }
 
@@ -141,8 +148,8 @@ static struct entry release(struct run *run, const struct entry *old)
     struct entry entry = {
         .key = old->key, .value = old->value, .flags = old->flags, .locks = old->locks};
     if (delay_ms > 0)
-        view_put(run->view, RECORD_DELAYS, old->key, buf_copy(span_text("")),
-                 delay_ms < DELAY_MS_MAX ? delay_ms : DELAY_MS_MAX);
+        put(run, RECORD_DELAYS, old->key, buf_copy(span_text("")),
+            delay_ms < DELAY_MS_MAX ? delay_ms : DELAY_MS_MAX);
     if (old->release.deletes) {
         entries_remove(run, old);
         return (struct entry){.key = old->key};
@@ -151,15 +158,15 @@ static struct entry release(struct run *run, const struct entry *old)
     return entry;
 }
 
-struct entry entries_load(struct run *run, struct span key)
+struct entry entries_load_named(struct run *run, struct span name)
 {
-    struct entry entry = {.key = key};
+    struct entry entry = {.key = name};
     struct span bytes;
-    if (!view_get(run->view, RECORD_ENTRIES, key, &bytes))
+    if (!view_get(run->view, RECORD_ENTRIES, name, &bytes))
         return entry;
     if (!record_decode_entry(bytes, &entry)) {
-        entries_blame(run, RECORD_ENTRIES, key);
-        return (struct entry){.key = span_text("")};
+        entries_blame(run, RECORD_ENTRIES, name);
+        return (struct entry){0};
     }
     const size_t miss_count = view_miss_count(run->view);
     if (entry.session.size == 0 || view_get(run->view, RECORD_SESSIONS, entry.session, &bytes) ||
@@ -168,8 +175,28 @@ struct entry entries_load(struct run *run, struct span key)
     return release(run, &entry);
 }
 
+struct entry entries_load(struct run *run, struct span key)
+{
+    struct record_name room;
+    struct entry entry = entries_load_named(run, record_name(key, &room));
+    entry.key = key;
+    return entry;
+}
+
+bool entries_next(struct run *run, const struct view_page *page, struct span prefix,
+                  struct span *name, struct entry *entry)
+{
+    while (view_next(run->view, page, name)) {
+        *entry = entries_load_named(run, *name);
+        if (entry->modified != 0 && span_begins(entry->key, prefix))
+            return true;
+    }
+    return false;
+}
+
 bool entries_is_delayed(struct run *run, struct span key)
 {
+    struct record_name room;
     struct span bytes;
-    return view_get(run->view, RECORD_DELAYS, key, &bytes);
+    return view_get(run->view, RECORD_DELAYS, record_name(key, &room), &bytes);
 }

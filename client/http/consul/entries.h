@@ -21,6 +21,11 @@ struct run {
 
 /* An absent entry has only its key. */
 struct entry entries_load(struct run *run, struct span key);
+/* Likewise by a name that a scan has found. An absent entry then has no valid key. */
+struct entry entries_load_named(struct run *run, struct span name);
+/* Loads the page's next entry whose key has that prefix. *name is as of view_next. */
+bool entries_next(struct run *run, const struct view_page *page, struct span prefix,
+                  struct span *name, struct entry *entry);
 /* Replaces `old` by `entry`, whose indexes it sets. If the two are equal, it changes nothing. */
 void entries_store(struct run *run, const struct entry *old, struct entry *entry);
 void entries_remove(struct run *run, const struct entry *old);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "wire/cli/words.h"
 
@@ -60,8 +61,9 @@ static void show(struct outcome *self, struct entry entry, bool has_value)
 
 static const struct view_page *scan_tree(struct run *run, struct span prefix)
 {
-    const struct view_range range = {
-        .folder = RECORD_ENTRIES, .prefix = prefix, .limit = task_page_limit(run->task)};
+    const struct view_range range = {.folder = RECORD_ENTRIES,
+                                     .prefix = record_stem(prefix),
+                                     .limit = task_page_limit(run->task)};
     const struct view_page *page = view_scan(run->view, &range);
     if (view_page_end(page).size > 0)
         task_refuse(run->task, 413, "given a tree of %zu keys or more, expected fewer",
@@ -84,8 +86,8 @@ static void prepare(struct outcome *self, const struct operation *operation)
         fail(self, "Must provide key");
     } else if (is_tree(operation)) {
         const struct view_page *page = scan_tree(run, operation->key);
-        for (struct span key = {0}; view_next(run->view, page, &key);)
-            entries_load(run, key);
+        for (struct span name = {0}; view_next(run->view, page, &name);)
+            entries_load_named(run, name);
     } else {
         entries_load(run, operation->key);
     }
@@ -101,16 +103,27 @@ static void prepare(struct outcome *self, const struct operation *operation)
         fail(self, "failed to lock key \"%.*s\" due to lock delay", TEXT(operation->key));
 }
 
+static int compare_keys(const void *first, const void *second)
+{
+    return span_compare(((const struct entry *)first)->key, ((const struct entry *)second)->key);
+}
+
 static void apply_to_tree(struct outcome *self, const struct operation *operation)
 {
     const struct view_page *page = scan_tree(self->run, operation->key);
-    for (struct span key = {0}; view_next(self->run->view, page, &key);) {
-        const struct entry entry = entries_load(self->run, key);
+    struct wire_writer found = {0};
+    struct entry entry;
+    for (struct span name = {0}; entries_next(self->run, page, operation->key, &name, &entry);)
         if (operation->verb == VERB_GET_TREE)
-            show(self, entry, true);
+            wire_write_raw(&found, span_of(&entry, sizeof entry));
         else
             entries_remove(self->run, &entry);
-    }
+    struct entry *entries = (struct entry *)(void *)found.data;
+    if (entries != NULL)
+        qsort(entries, found.size / sizeof entry, sizeof entry, compare_keys);
+    for (size_t i = 0; entries != NULL && i < found.size / sizeof entry; i++)
+        show(self, entries[i], true);
+    wire_writer_free(&found);
 }
 
 static void check(struct outcome *self, const struct operation *operation, const struct entry *old)

@@ -30,6 +30,7 @@ const char *const OPTION_NAMES[OPTIONS] = {
     [OPTION_RECURSE] = "recurse",
     [OPTION_RELEASE] = "release",
     [OPTION_SEPARATOR] = "separator",
+    [OPTION_SEPERATOR] = "seperator",
     [OPTION_STALE] = "stale",
     [OPTION_TOKEN] = "token",
     [OPTION_WAIT] = "wait",
@@ -199,11 +200,13 @@ static struct operation *add_operations(struct task *task, size_t count)
 bool parse_get(const struct input *input, struct task *task)
 {
     const enum task_kind kind = has(input, OPTION_RECURSE) ? TASK_LIST : TASK_GET;
+    const enum option separator =
+        has(input, OPTION_SEPARATOR) ? OPTION_SEPARATOR : OPTION_SEPERATOR;
     task->is_raw = has(input, OPTION_RAW) && kind == TASK_GET && !has(input, OPTION_KEYS);
     return begin(input, has(input, OPTION_KEYS) ? TASK_KEYS : kind, task) &&
            read_key(input, task->kind != TASK_GET, task) && read_blocking(input, task) &&
-           (!has(input, OPTION_SEPARATOR) ||
-            keep_text("separator", input->options[OPTION_SEPARATOR], &task->separator, task));
+           (!has(input, separator) ||
+            keep_text("separator", input->options[separator], &task->separator, task));
 }
 
 bool parse_put(const struct input *input, struct task *task)

@@ -23,6 +23,7 @@ enum option {
     OPTION_RECURSE,
     OPTION_RELEASE,
     OPTION_SEPARATOR,
+    OPTION_SEPERATOR, /* Consul also takes this spelling */
     OPTION_STALE,
     OPTION_TOKEN,
     OPTION_WAIT,

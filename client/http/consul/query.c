@@ -54,6 +54,7 @@ static void reply(struct query *self)
     struct task *task = &self->job.task;
     const char *type = task->is_raw ? "application/octet-stream" : "application/json";
     char digits[24];
+    wire_writer_free(&task->items);
     if (!request_reply_bytes(request, task->status, &task->body, type,
                              task_writes(task) && task->status == MHD_HTTP_OK))
         return;
@@ -77,7 +78,7 @@ static void end_page(struct job *job, const struct failure *failure)
         request_refuse_in_text(self->request, task->status, "not_applied", task->problem);
     } else if (task_advance(task)) {
         self->has_written = task_writes(task);
-        if (request_charge(self->request, task->body.size))
+        if (request_charge(self->request, task->items.size))
             run(self);
         else
             refuse(self, REFUSAL_BUSY, "--buffer_mb has no room for so long a list");
@@ -129,14 +130,17 @@ static void listen_for_changes(struct query *self)
     struct front *front = self->request->front;
     struct task *task = &self->job.task;
     struct wire_writer key = {0};
+    struct record_name room;
+    const bool is_prefix = task->kind == TASK_LIST || task->kind == TASK_KEYS;
     if (task->kind == TASK_INFO || task->kind == TASK_NODE) {
         wire_write_text(&key, RECORD_INDEXES RECORD_INDEX_SESSIONS);
     } else {
         wire_write_text(&key, RECORD_ENTRIES);
-        wire_write_raw(&key, task->subject);
+        wire_write_raw(&key,
+                       is_prefix ? record_stem(task->subject) : record_name(task->subject, &room));
     }
     self->waiter = (struct waiter){.key = task_keep(task, wire_writer_span(&key)),
-                                   .is_prefix = task->kind == TASK_LIST || task->kind == TASK_KEYS,
+                                   .is_prefix = is_prefix,
                                    .wake = wake,
                                    .owner = self};
     wire_writer_free(&key);

@@ -12,9 +12,25 @@
 enum { FORMAT = 1, BASE64 = sodium_base64_VARIANT_ORIGINAL };
 
 static_assert(RECORD_PREFIX_BYTES_MAX + sizeof RECORD_HELD + RECORD_ID_BYTES +
-                      RECORD_KEY_BYTES_MAX <=
+                      RECORD_NAME_BYTES_MAX <=
                   WIRE_KEY_BYTES_MAX,
               "the longest name is a key of MadKV");
+
+struct span record_name(struct span key, struct record_name *room)
+{
+    uint8_t hash[(RECORD_NAME_BYTES_MAX - RECORD_STEM_BYTES) / 2];
+    if (key.size <= RECORD_STEM_BYTES)
+        return key;
+    crypto_generichash(hash, sizeof hash, key.data, key.size, NULL, 0);
+    memcpy(room->bytes, key.data, RECORD_STEM_BYTES);
+    sodium_bin2hex(room->bytes + RECORD_STEM_BYTES, 2 * sizeof hash + 1, hash, sizeof hash);
+    return span_of(room->bytes, RECORD_NAME_BYTES_MAX);
+}
+
+struct span record_stem(struct span prefix)
+{
+    return span_of(prefix.data, prefix.size < RECORD_STEM_BYTES ? prefix.size : RECORD_STEM_BYTES);
+}
 
 static struct wire_writer begin_writing(uint32_t field_count)
 {
@@ -42,7 +58,7 @@ static struct wire_reader begin_reading(struct span bytes, uint32_t field_count)
 
 struct buf *record_encode_entry(const struct entry *entry)
 {
-    struct wire_writer out = begin_writing(8);
+    struct wire_writer out = begin_writing(9);
     wire_write_uint(&out, entry->flags);
     wire_write_uint(&out, entry->created);
     wire_write_uint(&out, entry->modified);
@@ -50,13 +66,16 @@ struct buf *record_encode_entry(const struct entry *entry)
     wire_write_bin(&out, entry->session);
     wire_write_bool(&out, entry->release.deletes);
     wire_write_uint(&out, entry->release.delay_ns);
+    wire_write_bin(&out, entry->key.size > RECORD_STEM_BYTES ? entry->key : span_text(""));
     wire_write_bin(&out, entry->value);
     return end_writing(&out);
 }
 
 bool record_decode_entry(struct span bytes, struct entry *entry)
 {
-    struct wire_reader in = begin_reading(bytes, 8);
+    struct wire_reader in = begin_reading(bytes, 9);
+    const struct span name = entry->key;
+    struct record_name room;
     entry->flags = wire_read_uint(&in, UINT64_MAX);
     entry->created = wire_read_uint(&in, INT64_MAX);
     entry->modified = wire_read_uint(&in, INT64_MAX);
@@ -64,9 +83,11 @@ bool record_decode_entry(struct span bytes, struct entry *entry)
     entry->session = wire_read_bin(&in, RECORD_ID_BYTES);
     entry->release.deletes = wire_read_bool(&in);
     entry->release.delay_ns = wire_read_uint(&in, INT64_MAX);
+    const struct span long_key = wire_read_bin(&in, RECORD_KEY_BYTES_MAX);
+    entry->key = long_key.size > 0 ? long_key : name;
     entry->value = wire_read_bin(&in, RECORD_VALUE_BYTES_MAX);
     return wire_read_end(&in) == WIRE_OK && entry->modified > 0 &&
-           entry->key.size <= RECORD_KEY_BYTES_MAX && record_is_text(entry->key) &&
+           span_equal(record_name(entry->key, &room), name) && record_is_text(entry->key) &&
            (entry->session.size == 0 || record_is_id(entry->session));
 }
 

@@ -25,6 +25,7 @@ void task_clear(struct task *self)
     for (size_t at = 0; at < self->copies.size; at += sizeof(struct buf *))
         buf_unref((struct buf **)(void *)(self->copies.data + at));
     wire_writer_free(&self->copies);
+    wire_writer_free(&self->items);
     wire_writer_free(&self->body);
     free(self->operations);
 }
@@ -95,7 +96,7 @@ bool task_shrink(struct task *self)
 bool task_advance(struct task *self)
 {
     self->done = self->next;
-    self->done.body_size = self->body.size;
+    self->done.items_size = self->items.size;
     return self->problem[0] == '\0' && self->done.after_size > 0;
 }
 
@@ -110,5 +111,6 @@ bool task_is_unchanged(const struct task *self)
 void task_restart(struct task *self)
 {
     self->done = (struct progress){0};
+    wire_writer_free(&self->items);
     wire_writer_free(&self->body);
 }

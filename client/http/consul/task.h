@@ -54,7 +54,7 @@ struct operation {
 struct progress {
     uint8_t after[WIRE_KEY_BYTES_MAX]; /* the next page begins behind this key */
     size_t after_size;                 /* its bytes; 0: no page follows */
-    size_t body_size;                  /* of the answer */
+    size_t items_size;                 /* of task->items */
     uint64_t index;                    /* for X-Consul-Index; 0: the answer has none */
     uint64_t index_max;                /* the last change that the first page could see */
 };
@@ -75,6 +75,7 @@ struct task {
     unsigned shrinks;            /* how often its pages were too large for a transaction */
     struct progress done, next;  /* before and after the transaction under way */
     unsigned status;             /* of HTTP */
+    struct wire_writer items;    /* of a list: each one's key and JSON, in msgpack */
     struct wire_writer body;     /* of the answer */
     char problem[PROBLEM_BYTES]; /* if it is not empty, it takes the place of the body */
 };

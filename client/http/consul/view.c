@@ -257,9 +257,11 @@ void view_take(struct view *self, struct span key, struct span value)
 {
     struct slot *slot = find_or_add(self, key);
     assert(view_write_count(self) == 0);
-    if (!slot->is_fetched)
+    if (!slot->is_fetched) {
+        buf_unref(&slot->content.value);
         slot->content.value = buf_copy(value);
-    slot->is_fetched = true;
+        slot->is_fetched = self->fetching == NULL || !self->fetching->keys_only;
+    }
     if (self->fetching != NULL) {
         self->fetching->count++;
         self->fetching->last = slot;

@@ -4,7 +4,7 @@
  * the view notes the miss. The caller then undoes all writes, fetches what was missed, and runs the
  * rules again. Only a run without a miss counts. The module is pure.
  *
- * A key's name is the prefix, a folder such as "kv/", and the rest. It must fit a key of MadKV. */
+ * A whole key is the prefix, a folder such as "kv/", and the rest. It must fit a key of MadKV. */
 #ifndef MADKV_CONSUL_VIEW_H
 #define MADKV_CONSUL_VIEW_H
 
@@ -19,7 +19,7 @@ struct view_range {
     struct span prefix; /* their rest begins so */
     struct span after;  /* their rest is higher; no bytes: any */
     size_t limit;       /* the page ends after so many stored keys */
-    bool keys_only;     /* the rules ask for none of their values */
+    bool keys_only;     /* their values stay unknown */
 };
 
 /* It keeps the pointer. */

@@ -71,6 +71,8 @@ def test_consul_change_wakes_only_the_queries_that_it_concerns(place):
         require(index_of(agent.block("/v1/kv/app/a", "10ms").reply()) == index, "the wait does not end")
         require(not any(map(has_answered, [*quiet, about])), "a query on another key has returned")
         require(index_of(agent.consul().get(f"app/a?index={index + 10**9}")) == index, "an index from the future")
+        long = [agent.block(f"/v1/kv/{'k' * 500}{end}") for end in ("/a", "/?keys")]
+        require(writer.put("k" * 500 + "/a") and all(link.reply().done() for link in long), "a long key wakes none")
         gone = agent.block("/v1/kv/app/a")
         require(writer.delete("app/a") and gone.reply().status == 404, "a delete wakes no query")
         require(writer.destroy(session) and about.reply().done() == [], "a session's end wakes no query")

@@ -12,8 +12,10 @@ from lab import cluster as local
 from lab.checks import hold, require, wait_until
 from lab.processes import execute, running, write
 
-KEYS = ["a", "a/", "a/b", "a/b/c", "a/bc", "a/d", "ab", "b/é", "b/c-d"]
-PREFIXES = ["", "a", "a/", "a/b", "b/", "c"]
+LONG = "a/" + "x" * 357   # one byte short of what MadKV stores without a hash
+KEYS = ["a", "a/", "a/b", "a/b/c", "a/bc", "a/d", "ab", "b/é", "b/c-d",
+        *(LONG + end for end in ("/", "/b", "é", "é/b", "é/b/c", "é/b/d", "é/c", "xx/b"))]
+PREFIXES = ["", "a", "a/", "a/b", "b/", "c", LONG, LONG + "é/", LONG + "é/b"]
 VERBS = ["set", "cas", "lock", "unlock", "get", "get-tree", "check-index", "check-session", "check-not-exists",
          "delete", "delete-cas", "delete-tree"]
 

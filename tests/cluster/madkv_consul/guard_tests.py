@@ -69,7 +69,7 @@ def test_consul_port_keeps_to_its_prefix_and_reports_a_foreign_key(place):
             Agent(place, "--manager_addrs", cluster.manager_addrs, "--consul_prefix", "p" * 64) as other:
         require(store.count() == 0, "an unused port has written")
         link = other.consul()
-        require(link.put(f"{'k' * 400}?acquire={link.session()}"), "the longest key is refused")
+        require(link.put(f"{'k' * 4096}?acquire={link.session()}"), "the longest key is refused")
         require(store.count() == store.count(prefix="p" * 64), "it has written elsewhere")
         link = agent.consul()
         require(link.get("?keys").done() == [], "two prefixes share keys")

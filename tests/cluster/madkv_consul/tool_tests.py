@@ -151,6 +151,14 @@ class Vault:
         require(self.call("POST", "sys/mounts/kv", {"type": "kv"}).status == 204, "not mounted")
         return keys
 
+    def keep_deep_secret(self):
+        """Version 2 of the engine makes a key of about 60 bytes for each part of the path."""
+        self.call("POST", "sys/mounts/secret", {"type": "kv-v2"})
+        folder = "/".join("abcdefghij")
+        wait_until("written", lambda: self.call("PUT", f"secret/data/{folder}/db", {"data": {"a": "b"}}).status == 200)
+        require(self.call("GET", f"secret/data/{folder}/db").done()["data"]["data"] == {"a": "b"} and
+                self.call("LIST", f"secret/metadata/{folder}").done()["data"]["keys"] == ["db"], "the secret is lost")
+
     def swap(self, old, new):
         """Requires the secret to have the old value, and writes the new one."""
         self.wait_active()
@@ -167,6 +175,7 @@ def test_vault_has_a_standby_and_works_after_a_restore(place):
             keys = ann.set_up()
             with bob.running(keys):
                 ann.swap(None, "red")
+                ann.keep_deep_secret()
                 kill_leaders(cluster)
                 require(bob.call("GET", "sys/health").status == 429, "the second Vault is no standby")
                 ann.swap("red", "green")

@@ -240,6 +240,30 @@ TEST(test_consul_list_that_missed_a_change_has_a_lower_index_than_the_next)
     task_clear(&list);
 }
 
+#define X51 "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
+#define LONG "a/" X51 X51 X51 X51 X51 X51 X51 "\xc3\xa9" /* its stem ends within a character */
+
+TEST_LOOP(test_consul_long_keys_are_listed_in_order_and_deleted_by_their_whole_prefix, 0, 8)
+{
+    const char *const lines[] = {"PUT kv/" LONG "/d",   "PUT kv/" LONG "/c/2",
+                                 "PUT kv/" LONG "/c/1", "PUT kv/" LONG "/b",
+                                 "PUT kv/" LONG "z",    "PUT kv/" LONG "/a?acquire=" ANN};
+    stage.shrinks = (unsigned)_i;
+    stage_ask(&stage, "create {\"TTL\":\"10s\",\"Behavior\":\"delete\"}");
+    for (size_t i = 0; i < 6; i++)
+        SAYS(lines[i], "200 true");
+    SAYS("GET kv/?keys&seperator=/", "200 [\"a/\"]");
+    SAYS("GET kv/" LONG "/?keys&separator=/",
+         "200 [\"" LONG "/a\",\"" LONG "/b\",\"" LONG "/c/\",\"" LONG "/d\"]");
+    SAYS("GET kv/" LONG "/e?recurse", "404 ");
+    SAYS_ALSO("GET kv/" LONG "/a", "\"Key\":\"" LONG "/a\"");
+    SAYS("destroy/" ANN, "200 true");
+    SAYS_ALSO("txn [" OPERATION("lock", LONG "/a", "") "]", "lock delay");
+    SAYS("DELETE kv/" LONG "/c?recurse", "200 true");
+    SAYS_ALSO("txn [" OPERATION("delete-tree", LONG "/d", "") "]", "200 ");
+    SAYS("GET kv/?keys", "200 [\"" LONG "/b\",\"" LONG "z\"]");
+}
+
 static const char *const DAMAGES[][2] = {
     {"kv/a", "GET kv/a"},           {"kv/a", "PUT kv/a?cas=0"},
     {"kv/a", "DELETE kv/?recurse"}, {"kv/\xff", "GET kv/?keys"},
