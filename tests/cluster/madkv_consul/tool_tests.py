@@ -38,9 +38,9 @@ def note_moment(follower):
     return moment
 
 
-def restore_prefix(cluster, agent, follower, moment, key="tofu/shop"):
+def restore_prefix(cluster, agent, follower, moment, key="tofu/shop/"):
     line = recipe("Getting a deleted state back", agent).replace("/var/lib/madkv-follow", follower.path)
-    program, *words = shlex.split(line.replace("1m ago", moment).replace("tofu/shop", key))
+    program, *words = shlex.split(line.replace("1m ago", moment).replace("tofu/shop/", key))
     run(program, ["--manager_addrs", cluster.manager_addrs, *words]).succeeded()
 
 
@@ -97,7 +97,6 @@ def test_opentofu_keeps_its_state_and_its_lock_and_works_after_a_restore(place):
             require(len(json.loads(ann.call("output", "-json", "padding").succeeded())) == padding, "a part is lost")
         moment = note_moment(follower)
         require(agents[0].consul().delete("tofu/?recurse") and bob.colour() is None, "the state is still there")
-        agents[0].consul().delete("tofu/?recurse")   # `output` has written an empty state
         restore_prefix(cluster, agents[0], follower, moment)
         require(ann.colour() == "red", "the state has not come back")
         bob.call(*bob.applying("green")).succeeded()
