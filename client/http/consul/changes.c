@@ -86,7 +86,7 @@ static void take_change(struct changes *self, const struct madkv_event *event)
 static void lose_watch(struct changes *self)
 {
     if (!self->has_warned)
-        wire_warn("cannot watch --consul_prefix, so blocking queries read every two seconds: %s",
+        wire_warn("cannot watch the keys below --consul_prefix, and requests may fail, too: %s",
                   madkv_problem(self->ticket.kv));
     self->has_warned = true;
     self->is_current = false;
