@@ -23,7 +23,8 @@ enum {
     IDLE_S = 60,               /* a connection ends if it neither sends nor takes a byte so long */
     SURPLUS_IDLE_S = 1,        /* likewise, beyond the limit of connections */
     DRAIN_BYTES_MAX = 8 << 20, /* of a refused body; see may_drain */
-    HASTY_TURNS_MAX = 8,       /* see turn */
+    CONSUL_DRAIN_BYTES_MAX = 1 << 30,
+    HASTY_TURNS_MAX = 8, /* see turn */
     TICK_MS = 500,
     GRACE_MS = 2000, /* at the end, for calls and holders */
     FLUSH_MS = 500,  /* after that, for the last replies */
@@ -169,12 +170,18 @@ static void check_size(struct request *request, uint64_t size, const char *how)
                        request->route->body_bytes_max);
 }
 
+/* OpenTofu sends a state of any size whole, and divides it only once it has read the refusal. */
+static uint64_t drain_limit(const struct request *request)
+{
+    return request->is_consul && request->route != NULL ? CONSUL_DRAIN_BYTES_MAX : DRAIN_BYTES_MAX;
+}
+
 /* libmicrohttpd closes the connection after a reply that comes before the body, and a client that
  * is still writing then never reads that reply. So the server first reads and drops the body of a
  * refused request, unless the body is huge or the client waits for "100 Continue". */
 static bool may_drain(const struct request *request, uint64_t size)
 {
-    return size <= DRAIN_BYTES_MAX && request_header(request, "Expect") == NULL;
+    return size <= drain_limit(request) && request_header(request, "Expect") == NULL;
 }
 
 static enum MHD_Result send_reply(const struct request *request)
@@ -213,7 +220,7 @@ static enum MHD_Result take_body(struct request *request, struct span piece)
         wire_write_raw(&request->body, piece);
     else
         drop_body(request);
-    return request->received <= DRAIN_BYTES_MAX ? MHD_YES : MHD_NO;
+    return request->received <= drain_limit(request) ? MHD_YES : MHD_NO;
 }
 
 static void begin(const struct server *self, struct request *request)

@@ -30,6 +30,7 @@ def test_consul_routes_that_madkv_lacks_are_refused_and_logged_once(place):
         require(log.count("refused a Consul client") == 7 and "\x1b" not in log, log)
         require_refusal(call("POST", "/v1/kv/k"), 405, "GET, PUT, DELETE")
         require_refusal(call("PUT", "/v1/kv/k", "v" * (512 * 1024 + 1)), 413, "is too large")
+        require_refusal(call("PUT", "/v1/txn", bytes(40 << 20)), 413, "is too large")   # as OpenTofu sends a state
         require_refusal(call("GET", "/v1/kv/k%zz"), 400, "hex digits")
         require_refusal(call("GET", "/v1/kv/k", X_Consul_Namespace="team"), 400, "team")
         agent.web().call("GET", "/v1/kv/k").refused(400, "invalid")

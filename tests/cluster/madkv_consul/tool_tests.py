@@ -92,7 +92,7 @@ def test_opentofu_keeps_its_state_and_its_lock_and_works_after_a_restore(place):
             require("state lock" in bob.call(*bob.applying("blue")).stderr, "a second run was not refused")
             write(place.path("go"), "")
             require(first.wait(LIMIT_S) == 0 and bob.colour() == "red", "the first run has failed")
-        for padding in (30, 400):   # a state of two values, and one that is too large to be read and dropped
+        for padding in (30, 400):   # a state of two values, and one of 8 MB
             bob.call(*bob.applying("red", f"-var=padding={padding}")).succeeded()
             require(len(json.loads(ann.call("output", "-json", "padding").succeeded())) == padding, "a part is lost")
         moment = note_moment(follower)
