@@ -38,6 +38,24 @@ TEST(test_times_are_read_as_people_type_them)
         {"2026-10-25 03:05", MINUTES((71 * 24 + 12) * 60)},
         {"2026-10-25 01:05", MINUTES((71 * 24 + 15) * 60)},
         {"@1799071499.5", 500},
+        {"Mon Jan  4 15:04:00 CET 2027", MINUTES(1)},    /* date */
+        {"Mon Jan  4 02:04:00 PM UTC 2027", MINUTES(1)}, /* date, in the USA */
+        {"Mon 04 Jan 2027 03:04:00 PM CET", MINUTES(1)}, /* an older date */
+        {"Mon  4 Jan 15:04:00 CET 2027", MINUTES(1)},    /* date, in Britain */
+        {"Mon Jan  4 11:04:00 -03 2027", MINUTES(1)},    /* in a zone without a name */
+        {"Mon, 04 Jan 2027 14:04:00 +0000", MINUTES(1)}, /* date -R */
+        {"Mon Jan 4 09:04:00 2027 -0500", MINUTES(1)},   /* git */
+        {"Mon 2027-01-04 15:04:00 CET", MINUTES(1)},     /* systemctl */
+        {"Jan 04 15:04:00", MINUTES(1)},                 /* journalctl */
+        {"Dec 31 15:05:00", MINUTES(4 * 24 * 60)},
+        {"2027-01-04 15:04:59,250", 750},              /* Python */
+        {"2027/01/04 15:04:00", MINUTES(1)},           /* nginx's errors */
+        {"04/Jan/2027:14:04:00 +0000", MINUTES(1)},    /* its requests */
+        {"04 Jan 2027 15:04:59.250", 750},             /* Redis */
+        {"2027-01-04 09:04:00 -0500 EST", MINUTES(1)}, /* Go */
+        {"January 4, 2027, 3:04 pm", MINUTES(1)},
+        {"2026-10-25 02:05 CET", MINUTES((71 * 24 + 13) * 60)},
+        {"2026-10-25 02:05 CEST", MINUTES((71 * 24 + 14) * 60)},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         uint64_t time_ms = 0;
@@ -81,6 +99,13 @@ TEST(test_ambiguous_and_impossible_times_are_refused)
         {"2:04", "am or pm"},
         {"13:04 pm", "1 to 12"},
         {"14:04 CST", "offset"},
+        {"14:04 CEST", "have shown"},
+        {"14:04 2027", "offset"},
+        {"Sun Jan  4 15:04:00 CET 2027", "weekday"},
+        {"Mon 15:04", "such as"},
+        {"Jan 04", "time of day"},
+        {"Jan 05 10:00", "has passed"},
+        {"Feb 30 10:00", "have shown"},
         {"15:06", "has passed"},
         {"@1799071500000", "such as"},
         {"10m", "such as"},

@@ -19,6 +19,12 @@ enum {
 
 #define SPAN_MS_MAX (UINT64_C(1000) * DAY_S * 365 * 100)
 
+static const char DIGITS[] = "0123456789";
+static const char *const WEEKDAYS[] = {"sunday",   "monday", "tuesday",  "wednesday",
+                                       "thursday", "friday", "saturday", NULL};
+static const char *const MONTHS[] = {"january",  "february", "march",  "april",     "may",
+                                     "june",     "july",     "august", "september", "october",
+                                     "november", "december", NULL};
 static const char ANY[] = "a time such as '2027-01-04 14:04', '14:04:30 UTC', 'yesterday 23:00' or "
                           "'10m ago'";
 
@@ -65,16 +71,16 @@ static bool take_field(const char **at, int digits, int most, int *field)
     return fits;
 }
 
-/* Returns the milliseconds of a fraction such as ".25", or 0. It drops finer digits. */
-static uint64_t take_fraction(const char **at)
+/* Returns the milliseconds of a fraction such as ".25" or ",25", or 0. It drops finer digits. */
+static uint64_t take_fraction(const char **at, bool allows_comma)
 {
     uint64_t ms = 0;
-    if (**at != '.' || !isdigit((unsigned char)(*at)[1]))
+    if (!(**at == '.' || (**at == ',' && allows_comma)) || !isdigit((unsigned char)(*at)[1]))
         return 0;
     ++*at;
     for (int count = take_digits(at, 3, &ms); count < 3; count++)
         ms *= 10;
-    *at += strspn(*at, "0123456789");
+    *at += strspn(*at, DIGITS);
     return ms;
 }
 
@@ -124,7 +130,7 @@ static bool take_span(const char **at, bool has_months, uint64_t *span_ms)
     uint64_t number;
     *span_ms = 0;
     while (take_digits(at, NUMBER_DIGITS_MAX - 1, &number) > 0) {
-        const uint64_t thousandths = take_fraction(at), unit_ms = take_unit(at, has_months);
+        const uint64_t thousandths = take_fraction(at, false), unit_ms = take_unit(at, has_months);
         *span_ms += number * unit_ms + thousandths * unit_ms / 1000;
         if (unit_ms == 0 || *span_ms > SPAN_MS_MAX)
             return false;
@@ -171,24 +177,74 @@ struct date {
     struct tm fields;
     uint64_t ms;
     int days_back; /* from today; below 0: the fields have the day */
+    bool lacks_year;
+    int weekday; /* from Sunday on; below 0: not given */
     bool has_zone;
-    int offset_s; /* of that zone, east of UTC */
+    int offset_s;       /* of that zone, east of UTC */
+    char local_zone[8]; /* a name such as CET, which must be this host's; or empty */
 };
+
+/* Takes one of the names, or its first three letters. Returns its index, or -1. */
+static int take_name(const char **at, const char *const names[])
+{
+    for (int i = 0; names[i] != NULL; i++) {
+        const char brief[] = {names[i][0], names[i][1], names[i][2], '\0'};
+        if (take_word(at, names[i]) || take_word(at, brief))
+            return i;
+    }
+    return -1;
+}
+
+/* Takes the year, if four digits come next. */
+static bool take_year(const char **at, struct date *date)
+{
+    const char *begin = *at + strspn(*at, " ");
+    if (strspn(begin, DIGITS) != 4 || !take_field(&begin, 4, 9999, &date->fields.tm_year))
+        return false;
+    *at = begin;
+    date->fields.tm_year -= 1900;
+    date->lacks_year = false;
+    return true;
+}
+
+/* Takes "Jan 4", "January 4, 2027", "04 Jan 2027" or "04/Jan/2027:". */
+static bool take_named_day(const char **at, struct date *date)
+{
+    const char *rest = *at;
+    uint64_t day;
+    const bool is_day_first = take_digits(&rest, 2, &day) > 0;
+    rest += strspn(rest, "/-");
+    const int month = take_name(&rest, MONTHS);
+    if (month < 0 || (!is_day_first && take_digits(&rest, 2, &day) == 0))
+        return false;
+    date->fields.tm_mon = month;
+    date->fields.tm_mday = (int)day;
+    date->days_back = -1;
+    date->lacks_year = true;
+    rest += strspn(rest, "/-, ");
+    take_year(&rest, date);
+    *at = rest + strspn(rest, ":, ");
+    return true;
+}
 
 static bool take_day(const char **at, struct date *date)
 {
     struct tm *fields = &date->fields;
-    if (strspn(*at, "0123456789") != 4) {
+    date->weekday = take_name(at, WEEKDAYS);
+    if (date->weekday >= 0)
+        *at += strspn(*at, ", ");
+    if (take_named_day(at, date))
+        return true;
+    if (!take_year(at, date)) {
         date->days_back = take_word(at, "yesterday");
         if (date->days_back == 0)
             take_word(at, "today");
-        return true;
+        return date->weekday < 0;
     }
     date->days_back = -1;
-    const bool fits = take_field(at, 4, 9999, &fields->tm_year) && take_char(at, '-') &&
-                      take_field(at, 2, 12, &fields->tm_mon) && take_char(at, '-') &&
-                      take_field(at, 2, 31, &fields->tm_mday);
-    fields->tm_year -= 1900;
+    const char separator = **at == '/' ? '/' : '-';
+    const bool fits = take_char(at, separator) && take_field(at, 2, 12, &fields->tm_mon) &&
+                      take_char(at, separator) && take_field(at, 2, 31, &fields->tm_mday);
     fields->tm_mon -= 1;
     if (!take_char(at, 't'))
         skip_blanks(at);
@@ -205,7 +261,7 @@ static const char *take_time_of_day(const char **at, struct date *date)
     if (take_char(at, ':')) {
         if (!take_field(at, 2, 59, &fields->tm_sec))
             return ANY;
-        date->ms = take_fraction(at);
+        date->ms = take_fraction(at, true);
     }
     const bool is_pm = take_word(at, "pm"), is_of_twelve = is_pm || take_word(at, "am");
     if (is_of_twelve && (hour == 0 || hour > 12))
@@ -216,13 +272,29 @@ static const char *take_time_of_day(const char **at, struct date *date)
     return NULL;
 }
 
+/* Takes a name of this host's zone, such as CET or CEST. */
+static bool take_local_zone(const char **at, struct date *date)
+{
+    for (size_t i = 0; i < 2; i++) {
+        if (isalpha((unsigned char)tzname[i][0]) && take_word(at, tzname[i])) {
+            (void)snprintf(date->local_zone, sizeof date->local_zone, "%s", tzname[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool take_zone(const char **at, struct date *date)
 {
     int hours = 0, minutes = 0;
     skip_blanks(at);
-    date->has_zone = **at != '\0';
-    if (!date->has_zone || take_word(at, "z") || take_word(at, "utc") || take_word(at, "gmt"))
+    if (**at == '\0' || isdigit((unsigned char)**at))
         return true;
+    if (take_word(at, "z") || take_word(at, "utc") || take_word(at, "gmt"))
+        return date->has_zone = true;
+    if (take_local_zone(at, date))
+        return true;
+    date->has_zone = true;
     const int sign = take_char(at, '-') ? -1 : take_char(at, '+');
     if (sign == 0 || !take_field(at, 2, 14, &hours))
         return false;
@@ -230,6 +302,8 @@ static bool take_zone(const char **at, struct date *date)
         return false;
     date->offset_s = sign * (hours * HOUR_S + minutes * MINUTE_S);
     skip_blanks(at);
+    while (isupper((unsigned char)**at)) /* Go prints the zone's name behind its offset */
+        ++*at;
     return true;
 }
 
@@ -255,12 +329,20 @@ static void fill_in_day(struct date *date, time_t now_s)
     date->fields.tm_mday = day.tm_mday;
 }
 
+/* A day without a year is one of the last twelve months. */
+static void fill_in_year(struct date *date, time_t now_s)
+{
+    const struct tm today = fields_at(date, now_s);
+    date->fields.tm_year = today.tm_year - (date->fields.tm_mon > today.tm_mon);
+}
+
 static bool shows(const struct date *date, time_t time_s)
 {
     const struct tm found = fields_at(date, time_s), *wanted = &date->fields;
     return found.tm_year == wanted->tm_year && found.tm_mon == wanted->tm_mon &&
            found.tm_mday == wanted->tm_mday && found.tm_hour == wanted->tm_hour &&
-           found.tm_min == wanted->tm_min;
+           found.tm_min == wanted->tm_min &&
+           (date->local_zone[0] == '\0' || strcmp(found.tm_zone, date->local_zone) == 0);
 }
 
 /* Where the zone's offset changes, its clocks skip some times, or show them twice. */
@@ -275,6 +357,8 @@ static const char *resolve(const struct date *date, uint64_t *time_ms)
     const time_t time_s = shows(date, one) ? one : other;
     if (!shows(date, time_s) || time_s <= 0)
         return "a time that the clocks have shown";
+    if (date->weekday >= 0 && date->weekday != fields_at(date, time_s).tm_wday)
+        return "a weekday that fits the date";
     *time_ms = (uint64_t)time_s * 1000 + date->ms;
     return NULL;
 }
@@ -282,7 +366,9 @@ static const char *resolve(const struct date *date, uint64_t *time_ms)
 static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms)
 {
     struct date date = {0};
-    if (strchr(at, '/') != NULL)
+    const size_t digits = strspn(at, DIGITS);
+    tzset();
+    if (digits <= 2 && at[digits] == '/' && isdigit((unsigned char)at[digits + 1]))
         return "the year first, as in '2027-01-04 14:04'";
     if (!take_day(&at, &date))
         return ANY;
@@ -291,9 +377,15 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     const char *problem = take_time_of_day(&at, &date);
     if (problem != NULL)
         return problem;
-    if (!take_zone(&at, &date) || *at != '\0')
-        return "no zone behind the time, or UTC, or an offset such as +02:00";
-    tzset();
+    if (date.lacks_year) /* git prints the year before the zone, and `date` behind it */
+        take_year(&at, &date);
+    const bool is_zone = take_zone(&at, &date);
+    if (date.lacks_year)
+        take_year(&at, &date);
+    if (!is_zone || at[strspn(at, " ")] != '\0')
+        return "no zone behind the time, or UTC, this host's zone, or an offset such as +02:00";
+    if (date.lacks_year)
+        fill_in_year(&date, (time_t)(now_ms / 1000));
     if (date.days_back >= 0)
         fill_in_day(&date, (time_t)(now_ms / 1000));
     return resolve(&date, time_ms);
@@ -307,7 +399,7 @@ const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
     if (take_word(&at, "now")) {
         *time_ms = now_ms;
     } else if (take_char(&at, '@') && take_digits(&at, NUMBER_DIGITS_MAX, &number) > 0) {
-        *time_ms = number * 1000 + take_fraction(&at);
+        *time_ms = number * 1000 + take_fraction(&at, false);
     } else if (take_span(&at, false, &number) && take_word(&at, "ago") && number < now_ms) {
         *time_ms = now_ms - number;
     } else {
