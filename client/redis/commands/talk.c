@@ -95,6 +95,12 @@ static void talk_quit(const struct run *run)
     run_answer_ok(run);
 }
 
+/* These choose which replica of a Redis Cluster answers. Here each read is current anyway. */
+static void talk_replica_reads(const struct run *run)
+{
+    run_answer_ok(run);
+}
+
 static void talk_reset(const struct run *run)
 {
     session_reset(run->session);
@@ -385,6 +391,8 @@ static const struct command ALL[] = {
      .talk = talk_select},
     {"client", "connection", "Returns what is known of connections, and names them.", -2,
      .talk = talk_client},
+    {"readonly", "cluster", "Changes nothing.", 1, .talk = talk_replica_reads},
+    {"readwrite", "cluster", "Changes nothing.", 1, .talk = talk_replica_reads},
     {"time", "server", "Returns the time of day: seconds and microseconds.", 1, .talk = talk_time},
     {"info", "server", "Returns figures of this process.", -1, .talk = talk_info},
     {"config", "server", "Returns settings, and changes some.", -2, .talk = talk_config},

@@ -267,6 +267,11 @@ def test_redis_tools_of_the_distribution_work(place):
         done = execute(["redis-cli", "-3", "-p", str(port)], stdin="SET fruit apple\nGET fruit\nCOMMAND DOCS get\n",
                        joined=True)
         require(done.stdout.startswith("OK\napple\nget "), done.stdout)
+        # From Redis 8.8 and Valkey 9.1 on, --bigkeys begins with READONLY.
+        done = execute(["redis-cli", "-p", str(port)], stdin="READONLY\nSET fruit pear\nREADWRITE\n", joined=True)
+        require(done.stdout == "OK\n" * 3, done.stdout)
+        said = execute(["redis-cli", "-p", str(port), "--bigkeys"], joined=True).succeeded()
+        require("Biggest string found" in said, said)
 
 
 def test_redis_monitors_find_what_they_read(place):
