@@ -1,4 +1,4 @@
-# MadKV: every command of the project, by module. `just` lists, `just tree` shows modules too.
+# MadKV: every command of the project, by module. `just` lists the common ones, `just tree` all.
 #
 # A recipe only names its parameters; what it does is in tools/, so that it can be read, checked
 # and tested without just. Parameters reach the scripts as "$@" (positional-arguments), never by
@@ -24,7 +24,7 @@ mod utils 'tools/just/utils.just'
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list --unsorted | tools/just/overview
 
 # kill a leader under load, and check every write
 [group('1 first steps'), no-exit-message]
@@ -32,7 +32,7 @@ demo *args:
     @tools/build programs
     @exec tools/faults/demo "$@"
 
-# start a local cluster in the background, or those of its nodes that do not run (by default 3 managers and 2 partitions of 3 replicas); other numbers resize it; `--engine NAME` adds an engine for Redis clients
+# start a local cluster, or its stopped nodes; `just up 3 2 3` gives the numbers of managers, partitions and replicas, and resizes it; `--engine NAME` adds an engine for Redis
 [group('1 first steps'), no-exit-message]
 up managers='' partitions='' rf='' *rest:
     @tools/build programs
@@ -43,7 +43,7 @@ up managers='' partitions='' rf='' *rest:
 env:
     @exec tools/cluster env
 
-# call the local cluster: a shell on a terminal, calls on stdin in a pipe, or one call (`just client get k`)
+# call the local cluster: `just client get k`, calls in a pipe, or alone a shell
 [group('1 first steps'), no-exit-message]
 client *args:
     @exec tools/cluster client "$@"
@@ -53,22 +53,22 @@ client *args:
 status:
     @exec tools/cluster status
 
-# watch the local cluster on a full screen; `?` there explains the keys (flags of madkv-monitor: --stat, --events, ...)
+# watch the local cluster on a full screen; it takes the flags of madkv-monitor
 [group('1 first steps'), no-exit-message]
 monitor *args:
     @exec tools/cluster monitor "$@"
 
-# kill a node of the local cluster (s0.1), or the leader of a group (s0), by SIGKILL; `just up` starts it again
+# kill a node (`just crash s0.1`) or a group's leader (s0); `just up` starts it again
 [group('1 first steps'), no-exit-message]
 crash node='' *rest:
     @exec tools/cluster crash "$@"
 
-# back up, restore or repair the local cluster (commands of madkv-admin: backup DIR, restore DIR, ...; `just admin --help`)
+# back up, restore or repair the local cluster; `just admin --help` lists the commands
 [group('1 first steps'), no-exit-message]
 admin *args:
     @exec tools/cluster admin "$@"
 
-# show what the directory of a stopped server or manager holds, and check every checksum in it
+# show what a stopped node's directory holds, and check every checksum in it
 [group('1 first steps'), no-exit-message]
 inspect dir *args:
     @tools/build programs
@@ -99,12 +99,12 @@ build kind='rel' *rest:
 clean:
     @exec tools/build --clean
 
-# list the recipes of all modules
+# list all recipes, also those of the modules
 [group('2 build')]
 tree:
     @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list --list-submodules
 
-# check a change in three minutes: style, linters over what differs from a revision (HEAD), most unit tests, seeds, a few clusters
+# check a change in three minutes: style, linters, unit tests, seeds, a few clusters
 [group('3 test'), no-exit-message]
 check *args:
     @exec tests/check "$@"
@@ -114,12 +114,12 @@ check *args:
 unit name='' *rest:
     @exec tests/unit/run "$@"
 
-# run the two tiers of tests that CI runs, or those that pytest's arguments select (`-k expiry`, a path)
+# run the tests that CI runs, or those that pytest's arguments select (`-k expiry`)
 [group('3 test'), no-exit-message]
 test *args:
     @exec tests/run "$@"
 
-# simulate 1,200 runs of a cluster with random faults, or one by its SEED [--protocol P] [--fault KIND], with a transcript, or as a page with --html FILE
+# simulate 1,200 runs with random faults; `just sim SEED` prints one, or with --html FILE draws it
 [group('3 test'), no-exit-message]
 sim *args:
     @tools/build rel
@@ -131,7 +131,7 @@ chaos plan='' rf='3' *rest:
     @tools/build rel
     @exec tools/faults/chaos "$@"
 
-# kill, stop, wipe and replace nodes, resize and restore, at random under load, then check all answers; --seed N repeats a run
+# kill, wipe, resize and restore at random under load, then check all answers
 [group('3 test'), no-exit-message]
 torment seconds='600' rf='3' *args:
     @tools/build rel
