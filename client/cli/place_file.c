@@ -74,7 +74,6 @@ static __attribute__((noreturn)) void refuse(const struct place_file *self, cons
 static void read_text(struct place_file *self)
 {
     struct stat status;
-    struct wire_text form = {0};
     if (fstat(self->descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
         status.st_size > FILE_BYTES_MAX)
         refuse(self, "a file that a watch wrote, or a new one", "it is something else");
@@ -82,8 +81,7 @@ static void read_text(struct place_file *self)
     uint8_t *bytes = wire_alloc(self->size + 1);
     if (pread(self->descriptor, bytes, self->size, 0) != (ssize_t)self->size)
         refuse(self, "a file that can be read", strerror(errno));
-    wire_text_take(&form, span_of(bytes, self->size), &self->text);
-    wire_text_end(&form, &self->text);
+    wire_text_convert(span_of(bytes, self->size), &self->text);
     free(bytes);
     if (self->text.size > 0 && memchr(self->text.data, 0, self->text.size) != NULL)
         refuse(self, "a file that a watch wrote, or a new one", "it is no text");

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "wire/cli/text.h"
+
 enum {
     /* A few bytes of JSON can cost a hundred in memory. The largest transaction needs under half of
      * these. */
@@ -41,8 +43,12 @@ static size_t feed(void *buffer, size_t room, void *argument)
 json_t *json_read(struct span text, char problem[PROBLEM_BYTES])
 {
     json_error_t error;
+    struct wire_writer plain = {0};
+    wire_text_convert(text, &plain);
+    text = wire_writer_span(&plain);
     allocations = 0;
     json_t *tree = json_load_callback(feed, &text, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
+    wire_writer_free(&plain);
     if (allocations > ALLOCATIONS_MAX) {
         snprintf(problem, PROBLEM_BYTES,
                  "given too many values, expected at most 1,024 conditions and 1,024 operations");

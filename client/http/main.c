@@ -1,4 +1,5 @@
 /* madkv-http: serves HTTP clients from a MadKV cluster. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -18,6 +19,7 @@
 #include "client/net/net.h"
 #include "client/net/service.h"
 #include "wire/cli/say.h"
+#include "wire/cli/text.h"
 #include "wire/net/own_name.h"
 
 enum {
@@ -123,28 +125,28 @@ static const struct wire_program PROGRAM = {
 /* Returns the first line of the file, or what the environment says, or NULL. */
 static const char *take_token(void)
 {
-    static char line[TOKEN_BYTES_MAX + 3];
+    static struct wire_writer line;
     const char *token = getenv("MADKV_HTTP_TOKEN");
     if (given.token_file != NULL) {
-        FILE *file = fopen(given.token_file, "re");
-        if (file == NULL || (fgets(line, sizeof line, file) == NULL && ferror(file) != 0))
-            wire_flags_fail(&PROGRAM, "token_file", given.token_file,
-                            "a file that can be read (%s)", strerror(errno));
-        fclose(file);
-        line[strcspn(line, "\r\n")] = '\0';
-        token = line;
+        wire_flags_first_line(&PROGRAM, "token_file", given.token_file, &line);
+        token = (const char *)line.data;
     } else if (token == NULL || token[0] == '\0') {
         return NULL;
     }
     size_t size = 0;
     while (token[size] > ' ' && token[size] <= '~')
         size++;
-    if (token[size] != '\0' || size < TOKEN_BYTES_MIN || size > TOKEN_BYTES_MAX)
-        wire_say_die(WIRE_EXIT_USAGE,
-                     "%s: given a token of %zu bytes, expected 16 to 512 characters of ASCII "
-                     "without blanks",
-                     given.token_file != NULL ? "--token_file" : "MADKV_HTTP_TOKEN", strlen(token));
-    return token;
+    if (token[size] == '\0' && size >= TOKEN_BYTES_MIN && size <= TOKEN_BYTES_MAX)
+        return token;
+    char odd[WIRE_TEXT_NAME_BYTES] = "";
+    if (token[size] != '\0' && !wire_text_find_strange(span_text(token), odd))
+        snprintf(odd, sizeof odd, "%s",
+                 isblank((uint8_t)token[size]) ? "a blank" : "a character outside ASCII");
+    wire_say_die(WIRE_EXIT_USAGE,
+                 "%s: given a token of %zu bytes%s%s, expected 16 to 512 characters of ASCII "
+                 "without blanks",
+                 given.token_file != NULL ? "--token_file" : "MADKV_HTTP_TOKEN", strlen(token),
+                 odd[0] == '\0' ? "" : " with ", odd);
 }
 
 /* A browser sends an origin without a path. Any page can make its origin "null". */

@@ -9,13 +9,14 @@
 #include "wire/base/error.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
+#include "wire/cli/text.h"
 
 enum { FILE_BYTES_MAX = 64 * 1024, CHAIN_MAX = 16, LINE_BYTES = 1024 };
 enum { CERTIFICATE, KEY, PARTS };
 
 struct pair {
-    uint8_t bytes[PARTS][FILE_BYTES_MAX]; /* of the files */
-    gnutls_datum_t texts[PARTS];          /* point at them */
+    struct wire_writer files[PARTS]; /* in UTF-8 */
+    gnutls_datum_t texts[PARTS];     /* point at them */
 };
 
 static const char *const FLAGS[PARTS] = {"--tls_cert_file", "--tls_key_file"};
@@ -30,12 +31,17 @@ static struct {
 /* Each function here that returns false has written the problem. */
 static bool read_part(struct pair *pair, size_t part, char *problem)
 {
+    static uint8_t saved[FILE_BYTES_MAX];
+    struct wire_writer *text = &pair->files[part];
     const int file = open(tls.paths[part], O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    const ssize_t size = file < 0 ? -1 : read(file, pair->bytes[part], FILE_BYTES_MAX);
+    const ssize_t size = file < 0 ? -1 : read(file, saved, sizeof saved);
     const char *why = size < 0 ? strerror(errno) : size == FILE_BYTES_MAX ? "it is larger" : NULL;
     if (file >= 0)
         close(file);
-    pair->texts[part] = (gnutls_datum_t){pair->bytes[part], why == NULL ? (unsigned)size : 0};
+    wire_writer_clear(text);
+    wire_text_convert(span_of(saved, why == NULL ? (size_t)size : 0), text);
+    wire_write_raw(text, span_of("", 1)); /* so GnuTLS gets no NULL for an empty file */
+    pair->texts[part] = (gnutls_datum_t){text->data, (unsigned)text->size - 1};
     if (why != NULL)
         snprintf(problem, LINE_BYTES,
                  "%s: given '%.300s', expected a file under 64 KiB that can be read (%s)",
@@ -91,7 +97,7 @@ static bool look(char problem[LINE_BYTES])
     const bool is_read = read_part(pair, CERTIFICATE, problem) && read_part(pair, KEY, problem);
     uint64_t hash = wire_hash(span_text(problem));
     for (size_t i = 0; is_read && i < PARTS; i++)
-        hash = wire_hash_seeded(span_of(pair->bytes[i], pair->texts[i].size), hash);
+        hash = wire_hash_seeded(wire_writer_span(&pair->files[i]), hash);
     if (hash == tls.tried)
         return false;
     tls.tried = hash;

@@ -21,7 +21,6 @@
 #include "wire/base/address.h"
 #include "wire/cli/flags.h"
 #include "wire/cli/say.h"
-#include "wire/cli/text.h"
 #include "wire/net/own_name.h"
 
 enum {
@@ -102,39 +101,18 @@ static const struct wire_program PROGRAM = {
 
 /* --- flags ------------------------------------------------------------------------------------ */
 
-/* Reads the beginning of the file as UTF-8, whatever an editor saved it in. */
-static void read_password_file(struct wire_writer *text)
-{
-    uint8_t bytes[4 * PASSWORD_BYTES];
-    struct wire_text form = {0};
-    FILE *file = fopen(settings.password_file, "re");
-    size_t size = file == NULL ? 0 : fread(bytes, 1, sizeof bytes, file);
-    if (file == NULL || ferror(file) != 0)
-        wire_flags_fail(&PROGRAM, "password_file", settings.password_file,
-                        "a file that can be read (%s)", strerror(errno));
-    fclose(file);
-    wire_text_take(&form, span_of(bytes, size), text);
-    wire_text_end(&form, text);
-}
-
 /* Returns the first line of the file, or what the environment says, or NULL. */
 static const char *take_password(void)
 {
-    static char password[PASSWORD_BYTES];
-    struct wire_writer text = {0};
-    size_t size = 0;
+    static struct wire_writer text;
     if (settings.password_file == NULL) {
         const char *given = getenv("MADKV_REDIS_PASSWORD");
         return given == NULL || given[0] == '\0' ? NULL : given;
     }
-    read_password_file(&text);
-    while (size < text.size && text.data[size] != '\r' && text.data[size] != '\n')
-        size++;
-    bool fits = size > 0 && size < sizeof password && memchr(text.data, '\0', size) == NULL;
-    if (fits)
-        memcpy(password, text.data, size);
-    wire_writer_free(&text);
-    if (!fits)
+    const struct span line =
+        wire_flags_first_line(&PROGRAM, "password_file", settings.password_file, &text);
+    const char *password = (const char *)line.data;
+    if (line.size == 0 || line.size >= PASSWORD_BYTES || strlen(password) != line.size)
         wire_flags_fail(&PROGRAM, "password_file", settings.password_file,
                         "a file whose first line is a password of 1 to 511 bytes");
     return password;

@@ -117,7 +117,7 @@ def test_keys_are_made_private_and_never_overwritten(place):
 
 
 def test_keys_take_input_as_people_type_it(place):
-    """Indents and other line ends mean the same, and a prefix that may be a mistake is named."""
+    """Indents, encodings and other line ends mean the same, and a prefix that may be a mistake is named."""
     directory = make_keys(place)
     keys("add", directory, "app", "read", "--prefix", "a/", "--prefix=b/").refused(EXIT_USAGE, "'b/'", "only once")
     for name, prefix, said in (("shop", "shop/", ""), ("twin", "shop/", ""), ("star", "x/*", "is no pattern"),
@@ -131,6 +131,16 @@ def test_keys_take_input_as_people_type_it(place):
         put(f"{directory}/clients", "".join(indent + line + ending for line in lines), 0o644)
         keys("remove", directory, "reader").succeeded()
         results.add(read(f"{directory}/clients"))
+    secret = read(f"{directory}/writer.key")
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
+        for name, text in (("clients", "\n".join(lines) + "\n"), ("writer.key", secret)):
+            with open(f"{directory}/{name}", "w", encoding=encoding, newline="\r\n") as file:
+                file.write(text)
+        keys("remove", directory, "reader").succeeded()
+        results.add(read(f"{directory}/clients"))
+        os.chmod(f"{directory}/writer.key", 0o640)   # a program checks the mode once it has read the key
+        run("madkv-client", ["--manager_addrs", "127.0.0.1:1", "--key_file", f"{directory}/writer.key", "get",
+                             "k"]).refused(EXIT_USAGE, "chmod 600")
     require(len(results) == 1, f"the lists differ: {results}")
 
 

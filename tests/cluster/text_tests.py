@@ -75,6 +75,18 @@ def test_examples_of_the_manual_pages_run(place):
     require(status == EXIT_OK, f"a command ended with {status}:\n{said[-TOLD:]}")
 
 
+def test_overview_of_recipes_and_each_help_fit_100_columns(_place):
+    listed = execute([recipes.just()], cwd=local.ROOT).succeeded()
+    require("\n    up  " in listed and "\n    unit  " in listed and "bench-" not in listed, listed)
+    programs = [name.removeprefix("## ") for name in read(os.path.join(local.ROOT, PROGRAMS)).splitlines()
+                if name.startswith("## ")]
+    commands = [[local.program_path(name), "help" if name == "madkv-admin" else "--help"]
+                for name in programs if name != "madkv-cluster"]
+    commands += [tool(name, "--help") for name in ("cluster", "torment", "costs/run", "bench/publish")]
+    for said in (listed, *(execute(command).succeeded() for command in commands)):
+        require(not (wide := [line for line in said.splitlines() if len(line) > 100]), f"too wide: {wide}")
+
+
 def test_runbook_has_an_entry_for_each_problem_and_each_alert_links_to_one(_place):
     problems = set(re.findall(r'X\(\w+, "(\w+)"', read(os.path.join(local.ROOT, "tools/monitor/trouble.h"))))
     linked = set()

@@ -76,8 +76,8 @@ static const struct wire_program *describe_all(void)
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         const struct admin_command *command = commands[i];
         add_flags(command->flags, command->flag_count);
-        int width = 29 - (int)strlen(command->name);
-        size += (size_t)snprintf(more + size, sizeof more - size, "  madkv-admin %s %-*s %s\n",
+        int width = 28 - (int)strlen(command->name);
+        size += (size_t)snprintf(more + size, sizeof more - size, "  madkv-admin %s %-*s  %s\n",
                                  command->name, width, command->arguments, command->purpose);
         assert(size < sizeof more);
     }

@@ -325,10 +325,8 @@ enum wire_error ycsb_workload_find(const char *name, struct ycsb_workload *workl
     if (read_file(name, &text, &size, problem) != WIRE_OK)
         return WIRE_USAGE;
     struct ycsb_properties properties = {0};
-    struct wire_text saved = {0};
     struct wire_writer plain = {0};
-    wire_text_take(&saved, span_of(text, size), &plain);
-    wire_text_end(&saved, &plain);
+    wire_text_convert(span_of(text, size), &plain);
     ycsb_properties_add(&properties, wire_writer_span(&plain));
     wire_writer_free(&plain);
     free(text);

@@ -1,9 +1,11 @@
 """What the programs of tools/ have in common: their parameters, how they talk, and how they end."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
+import textwrap
 
 from lab import cluster as local
 from lab.checks import Failure, require
@@ -12,6 +14,7 @@ CALL_LIMIT_S = 60.0
 OUTPUT_ROOT = "/tmp/madkv-"   # and the project: p1, p2, p3
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 PROBLEM_LINES_MAX = 60
+HELP_WIDTH = 100
 # What may go wrong without a bug in the program itself.
 ERRORS = (Failure, local.ClusterError, OSError, subprocess.SubprocessError)
 
@@ -166,12 +169,20 @@ def first_word(program, name, choices):
     return word, rest
 
 
+def fitted(manual):
+    """Returns the text within HELP_WIDTH. It fills prose again; an indented line wraps under its last column."""
+    lines = re.sub(r"^\S.*(\n\S.*)+", lambda prose: prose[0].replace("\n", " "), manual.strip(), flags=re.M).split("\n")
+    return "\n".join(textwrap.fill(line, HELP_WIDTH, break_long_words=False, break_on_hyphens=False,
+                                   subsequent_indent=" " * len(re.match(r"( .{0,80}  (?=\S)| *)", line)[0]))
+                     for line in lines)
+
+
 def run(name, main, manual=None, example=""):
     """Ends the program with the exit status that `main` returns, or with one line about an error. With --help it
     prints the `manual` instead. `example`: a recipe with parameters that work, for the line about a Usage."""
     try:
         if manual and "--help" in sys.argv:
-            print(manual.strip())
+            print(fitted(manual))
             sys.exit(0)
         sys.exit(main())
     except Usage as problem:

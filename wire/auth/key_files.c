@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include "wire/cli/flush.h"
 #include "wire/cli/say.h"
+#include "wire/cli/text.h"
 
 enum { LIST_BYTES_MAX = 1024 * 1024 }; /* some ten thousand clients */
 
@@ -96,9 +97,14 @@ static bool read_keys(int file, mode_t mode, const char *path, struct wire_keys 
 {
     char text[WIRE_KEYS_FILE_BYTES], remedy[WIRE_KEYS_PATH_BYTES + 64];
     ssize_t size = read_up_to(file, text, sizeof text);
+    /* With this room the writer never moves, so it leaves no copy of the secret behind. */
+    struct wire_writer plain = {.data = wire_alloc(2 * sizeof text), .capacity = 2 * sizeof text};
+    wire_text_convert(span_of(text, size < 0 ? 0 : (size_t)size), &plain);
     const char *wrong =
-        size < 0 ? "cannot be read" : wire_keys_parse(span_of(text, (size_t)size), keys);
+        size < 0 ? "cannot be read" : wire_keys_parse(wire_writer_span(&plain), keys);
     sodium_memzero(text, sizeof text);
+    sodium_memzero(plain.data, plain.size);
+    wire_writer_free(&plain);
     if (wrong != NULL)
         return fail(problem, path, wrong, "");
     snprintf(remedy, sizeof remedy, "(mode %04o); run: chmod 600 '%s'", (unsigned)(mode & 07777),
@@ -127,14 +133,16 @@ bool key_files_read_text(const char *path, struct wire_writer *text,
                          char problem[WIRE_KEYS_PROBLEM_BYTES])
 {
     struct stat about;
+    struct wire_text form = {0};
     char piece[4096];
     ssize_t size;
     int file = open_file(path, &about, problem);
     if (file < 0)
         return false;
     while ((size = read_up_to(file, piece, sizeof piece)) > 0 && text->size <= LIST_BYTES_MAX)
-        wire_write_raw(text, span_of(piece, (size_t)size));
+        wire_text_take(&form, span_of(piece, (size_t)size), text);
     int error = errno;
+    wire_text_end(&form, text);
     close(file);
     if (size < 0)
         return fail(problem, path, "cannot be read: ", strerror(error));

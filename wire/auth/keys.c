@@ -118,12 +118,6 @@ static bool is_blank(uint8_t byte)
     return byte == ' ' || byte == '\t';
 }
 
-/* Skips the byte-order mark that editors on Windows may put before UTF-8. */
-static struct span without_mark(struct span text)
-{
-    return has_prefix(text, "\xef\xbb\xbf") ? span_of(text.data + 3, text.size - 3) : text;
-}
-
 static struct span without_indent(struct span text)
 {
     while (text.size > 0 && is_blank(text.data[0]))
@@ -192,7 +186,7 @@ const char *wire_keys_parse(struct span text, struct wire_keys *keys)
     struct tally tally = {0};
     struct span words[WORDS_MAX];
     const char *problem = NULL;
-    for (text = without_mark(text); text.size > 0 && problem == NULL;) {
+    while (text.size > 0 && problem == NULL) {
         size_t count = take_line(&text, words);
         problem = count == 0 ? NULL : parse_key_line(words, count, keys, &tally);
     }
@@ -416,9 +410,9 @@ const char *wire_list_parse(struct span text, struct wire_list *list, size_t *li
     struct seen seen = {.size = 2 * (text.size / sizeof(struct wire_key)) + 1};
     seen.names = wire_calloc(seen.size, sizeof *seen.names);
     seen.keys = wire_calloc(seen.size, sizeof *seen.keys);
-    const char *problem = parse_clients(without_mark(text), &found, &seen, line);
+    const char *problem = parse_clients(text, &found, &seen, line);
     if (problem == NULL)
-        problem = parse_history(without_mark(text), &found, &seen, line);
+        problem = parse_history(text, &found, &seen, line);
     free(seen.names);
     free(seen.keys);
     if (problem != NULL)

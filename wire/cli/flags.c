@@ -1,6 +1,7 @@
 #include "wire/cli/flags.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
@@ -22,7 +23,9 @@ enum {
     GIVEN_BYTES = 128,   /* of what was given; the rest is left out of the line */
     EXPECTED_BYTES = 2048,
     SECONDS_MAX = 1000000,
+    FIRST_LINE_BYTES_MAX = 4096,
     HELP_COLUMN = 28, /* where the second column of --help begins */
+    HELP_WIDTH = 100,
 };
 
 static bool is_from_environment[FLAG_COUNT_MAX]; /* by place in the table */
@@ -111,18 +114,64 @@ static void fail_value(const struct wire_program *program, const struct wire_fla
 
 /* --- --help and --version -------------------------------------------------------------------- */
 
-static void print_remark(const struct wire_program *program, const struct wire_flag *flag)
+/* Prints one line of text, of whose first row `used` columns are taken. Further rows begin at `indent`. */
+static void print_wrapped(const char *text, int size, int used, int indent)
+{
+    while (used + size > HELP_WIDTH) {
+        int end = HELP_WIDTH - used;
+        while (end > 0 && text[end] != ' ')
+            end--;
+        if (end <= 0)
+            break;
+        printf("%.*s\n%*s", end, text, indent, "");
+        text += end + 1;
+        size -= end + 1;
+        used = indent;
+    }
+    printf("%.*s\n", size, text);
+}
+
+/* Returns where further rows of a line begin: an indented line is an entry of a list, perhaps with a second column. */
+static int indent_of(const char *line, int size)
+{
+    const int blanks = (int)strspn(line, " ");
+    const char *gap = strstr(line + blanks, "  ");
+    if (blanks == 0 || gap == NULL || gap - line >= size || gap - line > HELP_WIDTH / 2)
+        return blanks;
+    return (int)(gap - line) + (int)strspn(gap, " ");
+}
+
+/* Prints the formatted text and a line end, within HELP_WIDTH. `used` columns are taken already. */
+__attribute__((format(printf, 2, 3))) static void print_text(int used, const char *format, ...)
+{
+    char *text = NULL;
+    va_list arguments;
+    va_start(arguments, format);
+    const int length = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    for (const char *line = wire_or_die(length < 0 ? NULL : text, strlen(format)); line <= text + length;) {
+        const int size = (int)strcspn(line, "\n");
+        print_wrapped(line, size, used, used > 0 ? used : indent_of(line, size));
+        line += size + 1;
+    }
+    free(text);
+}
+
+static void print_flag_help(const struct wire_program *program, const struct wire_flag *flag)
 {
     bool has_text = flag->text != NULL && *flag->text != NULL && **flag->text != '\0';
     if (flag->required)
-        printf(program->recall == NULL || flag->is_unstored ? " (required)" : " (required at the first start)");
+        print_text(HELP_COLUMN, "%s (required%s)", flag->help,
+                   program->recall == NULL || flag->is_unstored ? "" : " at the first start");
     else if (flag->number != NULL && *flag->number >= flag->min)
-        printf(" (default %" PRIu64 ")", *flag->number);
+        print_text(HELP_COLUMN, "%s (default %" PRIu64 ")", flag->help, *flag->number);
     else if (flag->variable != NULL)
-        printf(" (default $%s%s%s)", flag->variable, has_text ? ", else " : "", has_text ? *flag->text : "");
+        print_text(HELP_COLUMN, "%s (default $%s%s%s)", flag->help, flag->variable, has_text ? ", else " : "",
+                   has_text ? *flag->text : "");
     else if (has_text)
-        printf(" (default %s)", *flag->text);
-    printf("\n");
+        print_text(HELP_COLUMN, "%s (default %s)", flag->help, *flag->text);
+    else
+        print_text(HELP_COLUMN, "%s", flag->help);
 }
 
 static void print_flag(const struct wire_program *program, const struct wire_flag *flag)
@@ -134,8 +183,8 @@ static void print_flag(const struct wire_program *program, const struct wire_fla
         printf("\n");
         used = 0;
     }
-    printf("%*s%s", HELP_COLUMN - used, "", flag->help);
-    print_remark(program, flag);
+    printf("%*s", HELP_COLUMN - used, "");
+    print_flag_help(program, flag);
 }
 
 void wire_flags_print_help(const struct wire_program *program)
@@ -146,15 +195,15 @@ void wire_flags_print_help(const struct wire_program *program)
         [HELP_TESTING] = {.name = "help_testing", .help = "print what only tests use and exit"},
         {.name = "version", .letter = 'V', .help = "print the version and exit"},
     };
-    printf("usage: %s [flags]%s%s\n%s\n\nflags:\n", program->name, program->rest == NULL ? "" : " ",
-           program->rest == NULL ? "" : program->rest, program->purpose);
+    print_text(0, "usage: %s [flags]%s%s\n%s\n\nflags:", program->name, program->rest == NULL ? "" : " ",
+               program->rest == NULL ? "" : program->rest, program->purpose);
     for (size_t i = 0; i < program->flag_count; i++)
         print_flag(program, &program->flags[i]);
     for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++)
         if (i != HELP_TESTING || program->testing != NULL)
             print_flag(program, &built_in[i]);
     if (program->more != NULL)
-        printf("\n%s%s\n", program->more, program->ending != NULL ? program->ending : "");
+        print_text(0, "\n%s%s", program->more, program->ending != NULL ? program->ending : "");
 }
 
 /* --- the pass before getopt_long ------------------------------------------------------------- */
@@ -469,6 +518,29 @@ int wire_flags_parse(const struct wire_program *program, int argc, char **argv)
     if (program->rest == NULL && first < argc)
         wire_flags_fail(program, NULL, argv[first], "nothing after the flags");
     return first;
+}
+
+struct span wire_flags_first_line(const struct wire_program *program, const char *flag, const char *path,
+                                  struct wire_writer *line)
+{
+    struct wire_text form = {0};
+    size_t size = 0;
+    FILE *file = fopen(path, "re");
+    for (int got = 0; file != NULL && got != EOF && size == line->size && size <= FIRST_LINE_BYTES_MAX;) {
+        got = getc(file); /* a pipe may stay open behind the line */
+        if (got == EOF)
+            wire_text_end(&form, line);
+        else
+            wire_text_take(&form, span_of(&(uint8_t){(uint8_t)got}, 1), line);
+        while (size < line->size && line->data[size] != '\r' && line->data[size] != '\n')
+            size++;
+    }
+    if (file == NULL || ferror(file) != 0)
+        wire_flags_fail(program, flag, path, "a file that can be read (%s)", strerror(errno));
+    fclose(file);
+    line->size = size;
+    wire_write_raw(line, span_of("", 1));
+    return span_of(line->data, size);
 }
 
 size_t wire_flags_addresses(const struct wire_program *program, const char *flag, const char *given,

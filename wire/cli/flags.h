@@ -72,6 +72,11 @@ void wire_flags_fail(const struct wire_program *program, const char *flag, const
                      const char *expected_format, ...)
     __attribute__((format(printf, 4, 5), noreturn));
 
+/* Returns the first line of the file that a flag names, in UTF-8 and with a NUL behind it. `line` holds it. It stops
+ * reading a line that has over 4 KiB. Ends the program as wire_flags_fail does if the file cannot be read. */
+struct span wire_flags_first_line(const struct wire_program *program, const char *flag, const char *path,
+                                  struct wire_writer *line);
+
 /* The addresses that a flag was given, of which there has to be one; not given (NULL): none. Returns how many. */
 size_t wire_flags_addresses(const struct wire_program *program, const char *flag, const char *given,
                             struct wire_address *addresses, size_t max);

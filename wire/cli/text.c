@@ -112,6 +112,13 @@ void wire_text_end(struct wire_text *self, struct wire_writer *out)
     self->high = self->held_size = 0;
 }
 
+void wire_text_convert(struct span saved, struct wire_writer *out)
+{
+    struct wire_text text = {0};
+    wire_text_take(&text, saved, out);
+    wire_text_end(&text, out);
+}
+
 /* What editors, web pages and word processors put in the place of plain characters. */
 static const struct {
     uint32_t first, last; /* of the range */

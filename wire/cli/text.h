@@ -26,6 +26,8 @@ struct wire_text {
 void wire_text_take(struct wire_text *self, struct span piece, struct wire_writer *out);
 /* Appends the held bytes at the end of the text. */
 void wire_text_end(struct wire_text *self, struct wire_writer *out);
+/* Converts a whole text and appends it. The result is at most twice as large. */
+void wire_text_convert(struct span saved, struct wire_writer *out);
 
 /* Returns the size of the first UTF-8 character of `bytes`, which is not empty. Returns 0 if that
  * is a control character or is not UTF-8. */

@@ -1,11 +1,17 @@
 """Who may call madkv-http, and what it does with bad input and at its limits."""
 
+import contextlib
 import functools
+import http.client
 import json
 import random
 import socket
+import ssl
+
+import pytest
 
 from harness import EXIT_USAGE, SEED, in_own_network, nobody, run
+from madkv_http.running_tests import certify
 from madkv_http.web import ANSWER_TIMEOUT_S, Web, served
 from lab.checks import require, wait_until
 from lab.processes import read, write
@@ -61,6 +67,8 @@ def test_http_needs_a_token_beyond_loopback(place):
                          (["--allow_origin", "null"], "null"), (["--allow_origin", PAGE + "/"], "origins such as"),
                          (["--token_file", write(place.path("short"), TOKEN[1:])], "15 bytes"),
                          (["--token_file", write(place.path("empty"), "")], "0 bytes"),
+                         (["--token_file", write(place.path("blank"), TOKEN + " ")], "with a blank"),
+                         (["--token_file", write(place.path("pasted"), TOKEN + "\u200b")], "zero-width space"),
                          (["--token_file", place.path("none")], "can be read"), (["--own_prefix", "p" * 251], "250")):
         run("madkv-http", store + flags).refused(EXIT_USAGE, words)
     with served(place, "--token_file", write(place.path("token"), TOKEN + "\r\n"), host="0.0.0.0") as front:
@@ -72,6 +80,21 @@ def test_http_needs_a_token_beyond_loopback(place):
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}").refused(404, "not_found")
         call("GET", "/v1/keys/k", Authorization=f"Bearer {TOKEN}", Origin=PAGE).refused(403, "forbidden")
         require(call("GET", "/live").done() and call("GET", "/ready").done(), "a probe needs the token")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_http_reads_files_as_windows_saves_them(place, encoding):
+    files = {"token": TOKEN + "\n", "tls_cert": read(certify(place, "front")), "tls_key": read(place.path("front.key"))}
+    for name, text in files.items():
+        with open(place.path(name), "w", encoding=encoding, newline="\r\n") as file:
+            file.write(text)
+    trust = ssl.create_default_context(cafile=place.path("front.pem"))
+    with served(place, *(f"--{name}_file={place.path(name)}" for name in files)) as front, \
+            contextlib.closing(http.client.HTTPSConnection(front.address, context=trust)) as link:
+        link.request("POST", "/v1/txn", '{"then": [{"op": "put", "key": "k", "value": "v"}]}'.encode(encoding),
+                     {"Authorization": f"Bearer {TOKEN}"})
+        reply = link.getresponse()
+        require(reply.status == 200, reply.read())
 
 
 def test_http_names_what_is_wrong_with_a_request(place):
