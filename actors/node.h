@@ -10,7 +10,7 @@
 #include "actors/node_keys.h"
 #include "actors/probes.h"
 #include "actors/runtime/replica.h"
-#include "actors/storage/store.h"
+#include "actors/storage/log/store.h"
 #include "actors/topology_file.h"
 #include "smr/config.h"
 #include "wire/base/address.h"

@@ -1,5 +1,5 @@
 /* The durable log and hard state of an acceptor, as an interface: LMDB in a running replica
- * (actors/storage/store.h), memory in the simulator (smr/memory/memory_log.h). One thread, the acceptor's.
+ * (actors/storage/log/store.h), memory in the simulator (smr/memory/memory_log.h). One thread, the acceptor's.
  *
  * Puts are queued in memory; commit() makes all of them durable at once, or none. read() sees only what is durable.
  * Of a commit that the process or the power did not live to see the end of, all is there afterwards, or nothing. */

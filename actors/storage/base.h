@@ -10,8 +10,8 @@
  *                  "current" -> [hash u64]["kv2"]; without it kv is
  *                  "mark"    -> [hash u64][mark of what is staged]
  *         kv, kv2  user's key -> [hash u64][value]
- *         runs     recent checkpoints of a large state (actors/storage/runs/runs.h)
- *         expiries the keys with a TTL, by time (actors/storage/expiry/expiry_runs.h)
+ *         runs     recent checkpoints of a large state (actors/storage/lmdb/runs.h)
+ *         expiries the keys with a TTL, by time (actors/storage/tree/expiry_runs.h)
  *
  * One of the two tables of pairs is the base; in the other one a snapshot is staged. To install it is to
  * change one word, in the transaction that also writes its image; the table that was the base is emptied
@@ -23,25 +23,25 @@
  *
  * A record that does not fit its hash, an error of LMDB's that says that the file makes no sense, a failed
  * assertion of LMDB's, and a comparison that does not fit (smr/snapshot/scrub.h) are damage, and nothing more is read
- * from the state. One line says what was found, the whole state is set aside (actors/storage/aside.h), and the
+ * from the state. One line says what was found, the whole state is set aside (actors/storage/db/aside.h), and the
  * process starts again without one, as after a crash: the log and the peers restore it. It is not repaired
  * in place: nobody knows what else is wrong with the file. A replica alone in its group has no peer to
  * restore it, so the line says what to do, and the process ends.
  *
  * LMDB has no checksums for its index. A bit that flips there may hide a pair of its tables until the next comparison, or
  * end the process in the middle of a read; the process after that reads the file through a child first
- * (actors/storage/lock.h, actors/storage/database.h).
+ * (actors/storage/lmdb/lock.h, actors/storage/lmdb/database.h).
  *
  * A view of those tables is a read transaction of its own: pages that are freed while it is open cannot be used again.
  *
- * A file that is far larger than its live data is compacted (actors/storage/compaction.h). The
+ * A file that is far larger than its live data is compacted (actors/storage/lmdb/compaction.h). The
  * copy replaces it once no view is open.
  *
  * Threads: the applier reads, the checkpointer writes, the streamer views; open and close in `main`. */
 #ifndef MADKV_ACTORS_BASE_H
 #define MADKV_ACTORS_BASE_H
 
-#include "actors/storage/store.h"
+#include "actors/storage/log/store.h"
 #include "smr/base.h"
 
 struct base;

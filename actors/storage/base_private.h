@@ -12,15 +12,15 @@
 #include <stdatomic.h>
 
 #include "actors/storage/base.h"
-#include "actors/storage/base_room.h"
+#include "actors/storage/tree/base_room.h"
 #include "actors/storage/cache/page_cache.h"
 #include "actors/storage/cache/workers.h"
-#include "actors/storage/compaction.h"
-#include "actors/storage/database.h"
-#include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/lmdb/compaction.h"
+#include "actors/storage/lmdb/database.h"
+#include "actors/storage/tree/expiry_runs.h"
 #include "actors/storage/files/files.h"
-#include "actors/storage/runs/run_filter.h"
-#include "actors/storage/runs/runs.h"
+#include "actors/storage/tree/run_filter.h"
+#include "actors/storage/lmdb/runs.h"
 
 enum {
     BASE_TABLES = 5,

@@ -40,7 +40,7 @@ DOUBT_MUTANTS = [
     ("doubt: resumed disk is accused again", DOUBT, "if (said->soundness == WIRE_SOUNDNESS_RESUMING)", "if (false)",
      UNIT),
     ("doubt: empty manager counts as silent", KEEPER, "        doubt_note_refused(self, m);\n", "", UNIT),
-    ("doubt: start stays below the known one", "actors/storage/store_open.c",
+    ("doubt: start stays below the known one", "actors/storage/log/store_open.c",
      "if (store->identity.start < store->marks.least_start)", "if (false)", "unit-actors"),
     ("doubt: disks resume beside a voter", DOUBT, "(others & ~census->gone_back) == 0", "others < 8", UNIT),
     ("doubt: disks resume beside an empty directory", DOUBT, " | census->with[WIRE_SOUNDNESS_NEW]", "", UNIT),

@@ -31,24 +31,24 @@ FLUSHES = {
     "wire/cli/flush.c": [("any directory", KEYS), ("a file system", "power: may_not_read"), ("any path", KEYS)],
     "wire/auth/key_files.c": [("a key file", KEYS), ("a key file's name", KEYS)],
     "actors/os/small_file.c": [("a small file", "power: set_mark"), ("a small file's name", "power: set_mark")],
-    "actors/storage/aside.c": [
+    "actors/storage/db/aside.c": [
         ("the removal of the list of sorted files", "power: wipe"), ("the removal of the sorted files", "power: wipe"),
         ("the name of a damaged state", "power: put_aside"), ("the removal of a damaged state", "power: remove_aside")],
     "actors/storage/base.c": [("the name of the state's directory", "power: new_state")],
-    "actors/storage/convert.c": [("a converted log", Needless("database_take_place flushes it before its rename"))],
-    "actors/storage/database.c": [
+    "actors/storage/log/convert.c": [("a converted log", Needless("database_take_place flushes it before its rename"))],
+    "actors/storage/lmdb/database.c": [
         ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "power: compacted"),
         ("the name of a data.mdb that a dead process made", "store-lives"), ("a commit of LMDB", REPLICA)],
     "actors/storage/files/folder.c": [("a sorted file", REPLICA), ("the names of sorted files", REPLICA)],
-    "actors/storage/journal.c": [
+    "actors/storage/log/journal.c": [
         ("the journal's head", REPLICA),
         ("a new journal's zeros", Needless("the flush of its head follows before any table names the journal")),
         ("the journal's name", REPLICA), ("a commit in the journal", REPLICA)],
-    "actors/storage/marks_file.c": [("the removal of the marks", "power: clear_marks")],
-    "actors/storage/retired.c": [
+    "actors/storage/log/marks_file.c": [("the removal of the marks", "power: clear_marks")],
+    "actors/storage/db/retired.c": [
         ("the order to retire a disk", "power: [order"), ("each move of a retired file", "power: [retire"),
         ("the name of the folder for retired files", "power: [retire"), ("the end of a retirement", "power: [retire")],
-    "actors/storage/store_open.c": [("the name of a replica's directory", KILLED)],
+    "actors/storage/log/store_open.c": [("the name of a replica's directory", KILLED)],
     "client/cli/dump_text.c": [("a dump", DUMP), ("a dump's name", DUMP)],
     "client/examples/config.c": [("the example's draft", "power: example")],
     "client/redis/engine/transfer/export.c": [

@@ -1,7 +1,7 @@
 """Mistakes in the expiry index, and in writes that do not read the old value."""
 
-WRITE = "actors/storage/expiry/expiry_write.c"
-RUNS = "actors/storage/expiry/expiry_runs.c"
+WRITE = "actors/storage/tree/expiry_write.c"
+RUNS = "actors/storage/tree/expiry_runs.c"
 STORE = "server/store/kv_store.c"
 SWEEP = "server/machine/kv_sweep.c"
 CHECK = "server/machine/kv_check.c"
@@ -10,7 +10,7 @@ EXPIRING = "server/store/kv_expiring.c"
 
 GROWTH_MUTANTS = [(f"growth: {name}", *rest) for name, *rest in [
     ("older programs get an expiry index", WRITE, "WIRE_RECORD_FORMAT_EXPIRIES", "0", "unit-expiries"),
-    ("older programs get hashes of heads", "actors/storage/tree/base_txn.c", "WIRE_RECORD_FORMAT_EXPIRIES",
+    ("older programs get hashes of heads", "actors/storage/db/state_db_write.c", "WIRE_RECORD_FORMAT_EXPIRIES",
      "0", "unit-expiries"),
     ("key is indexed twice during a build", WRITE, "if (list->is_whole ||", "if (true ||", "unit-expiries"),
     ("merge keeps outdated entries", WRITE, "code == 0 && is_odd", "code == 0", "unit-expiries"),

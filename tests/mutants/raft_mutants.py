@@ -99,10 +99,10 @@ RAFT_MUTANTS: list[tuple[str, ...]] = [
      "self->protocol->compares_logs && free == self->highest && free > 0", "false", "unit-smr"),
 
     # --- the log on the disk --------------------------------------------------------------------------
-    ("Raft: a dropped tail is there again after a crash", "actors/storage/store.c",
+    ("Raft: a dropped tail is there again after a crash", "actors/storage/log/store.c",
      "        store_put_slot(self, &(struct smr_log_entry){.slot = slot, .batch = nothing});\n",
      "        ;\n", "store-lives"),
-    ("Raft: a dropped slot counts for the last one", "actors/storage/store.c",
+    ("Raft: a dropped slot counts for the last one", "actors/storage/log/store.c",
      "        if (error != WIRE_NOT_FOUND)\n            return error",
      "        if (true)\n            return error", "store-lives"),
 ]

@@ -1,7 +1,7 @@
 """Mutants of the rules that admit only writes which a checkpoint has room for: see mutants.py."""
 
 APPLIER, KEEPER, PROPOSER = "smr/applier/applier_room.c", "smr/keeper/room.c", "smr/proposer/disk.c"
-SPACE, DATABASE = "actors/storage/base_space.c", "actors/storage/database.c"
+SPACE, DATABASE = "actors/storage/tree/tree_space.c", "actors/storage/lmdb/database.c"
 UNIT, FILES = "unit-smr", "unit-space"
 
 ROOM_MUTANTS = [
@@ -37,22 +37,22 @@ ROOM_MUTANTS = [
     ("room: batch copies any amount", "smr/calls.c", "copied > queue->copy_bytes_max", "copied == UINT64_MAX", UNIT),
     ("room: gaps are measured in the whole map", SPACE, "set_map(self, database_extent(self->env))",
      "set_map(self, self->map_bytes)", FILES),
-    ("room: pages count that a view keeps", "actors/storage/base_write.c", "? &self->unpinned :", "? &self->unused :",
+    ("room: pages count that a view keeps", "actors/storage/tree/tree_write.c", "? &self->unpinned :", "? &self->unused :",
      FILES),
     ("room: equal batches of deletes take a second each", "smr/applier/applier_checkpoint.c", " = self->look_at = now;",
      " = now;", UNIT),
-    ("room: estimate refuses deletes for ever", "actors/storage/base_room.c", "self->is_retry ?", "false ?", FILES),
+    ("room: estimate refuses deletes for ever", "actors/storage/tree/base_room.c", "self->is_retry ?", "false ?", FILES),
     ("room: gaps count under a view", SPACE, "!atomic_load(&self->viewed) && ", "", FILES),
     ("room: state does not know its map", SPACE, "atomic_load(&self->reserved), in_map)",
      "atomic_load(&self->reserved), UINT64_MAX)", FILES),
     ("room: state ignores a quota", SPACE, "&self->is_at_quota, !is_given", "&self->is_at_quota, false", FILES),
     ("room: state has no floor", SPACE, "FLOOR_BYTES, STORE_START_BYTES", "0, STORE_START_BYTES", FILES),
-    ("room: log ignores a quota", "actors/storage/store.c", "if (self->is_at_quota)", "if (false)", FILES),
+    ("room: log ignores a quota", "actors/storage/log/store.c", "if (self->is_at_quota)", "if (false)", FILES),
     ("room: failed commit keeps the disk", DATABASE, "        shorten(file, database_extent(env), reserved);",
      "        (void)reserved;", FILES),
     ("room: start takes nothing back", DATABASE, "    if (has_them)", "    if (false)", FILES),
-    ("room: log keeps its free pages on a short disk", "actors/storage/store_compact.c",
+    ("room: log keeps its free pages on a short disk", "actors/storage/log/store_compact.c",
      "self->allocated < 2 * STORE_LOW_BYTES)", "self->allocated == 0)", "unit-compaction"),
-    ("room: any growth makes a view dear", "actors/storage/base_read.c", "grown >= (uint64_t)WIRE_SPARED_BYTES",
+    ("room: any growth makes a view dear", "actors/storage/tree/tree_read.c", "grown >= (uint64_t)WIRE_SPARED_BYTES",
      "grown > 0", FILES),
 ]

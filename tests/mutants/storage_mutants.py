@@ -1,18 +1,18 @@
 """Mutants of storage and its back-pressure, and of threads and sockets. See mutants.py."""
 
 RUNS, MERGE, COMPACTION = (f"actors/storage/{name}.c" for name in ("base_runs", "base_merge", "compaction"))
-TXN = "actors/storage/tree/base_txn.c"
+TXN = "actors/storage/db/state_db_write.c"
 ROOM, FETCH = "smr/applier/applier_room.c", "smr/snapshot/fetch.c"
 
 STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("fetch: turns to a peer that has stopped answering", FETCH, "~living_offers(self)", "~self->offers", "unit-smr"),
-    ("runs: filter is never cleared", "actors/storage/base_runs.c",
+    ("runs: filter is never cleared", "actors/storage/tree/tree_runs.c",
      "run_filter_clear(self->filter, self->runs.end);", "(void)self;", "unit-runs"),
     ("actors: thread sleeps without a last look", "actors/runtime/runtime.c",
      "has_parcel(self) ? 0 : timeout", "timeout", "unit-actors"),
     ("actors: handshake never times out", "actors/net/dealer.c",
      "clock_now() + SOCKET_HANDSHAKE_MS * WIRE_MS", "WIRE_NEVER", "unit-actors"),
-    ("runs: filter clears all runs at once", "actors/storage/runs/run_filter.c",
+    ("runs: filter clears all runs at once", "actors/storage/tree/run_filter.c",
      "read_cell(self, cell) & ~runs_bit(run)", "0", "unit-runs"),
     ("runs: unfinished run stays in the copy", RUNS,
      "base_delete_from_runs(self, cursor, database_span(key))", "mdb_cursor_del(cursor, 0)", "unit-runs"),
@@ -25,7 +25,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("runs: deletes from runs have no budget", RUNS,
      "if (copies <= left) {", "if (true) {", "unit-runs"),
     ("runs: older programs get runs", RUNS, "WIRE_RECORD_FORMAT_RUNS", "0", "unit-runs"),
-    ("runs: ordered load leaves half pages", "actors/storage/base_write.c",
+    ("runs: ordered load leaves half pages", "actors/storage/tree/tree_write.c",
      "leaf_bytes == 0", "false", "unit-runs"),
     ("merge: checkpoints pay no debt", MERGE,
      "atomic_load(&self->merge.debt) > 0 || runs_count", "runs_count", "unit-runs"),
@@ -51,11 +51,11 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
      "    note_change(self, table, key, value.size);\n", "", "unit-runs"),
     ("merge: meets an unfinished run", MERGE,
      "    base_drop_unfinished(self);\n", "", "unit-runs"),
-    ("reserve: checkpoint does not count its space", "actors/storage/base_room.c",
+    ("reserve: checkpoint does not count its space", "actors/storage/tree/base_room.c",
      "    room += database_reserved(env);\n", "", "unit-runs"),
-    ("reserve: logs are left nothing", "actors/storage/base_space.c",
+    ("reserve: logs are left nothing", "actors/storage/tree/tree_space.c",
      "beyond_unused, 2 * STORE_LOW_BYTES)", "beyond_unused, 0)", "unit-runs"),
-    ("reserve: log has none", "actors/storage/store_change.c",
+    ("reserve: log has none", "actors/storage/log/store_change.c",
      "else if (self->allocates)", "else if (false)", "unit-compaction"),
     ("compaction: copy reserves nothing", COMPACTION,
      "database_reserve(self->copy, file->copy_bytes, 0);", "(void)self;", "unit-compaction"),
@@ -82,12 +82,12 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
      "_PROBE && denied->newest >= self->from", "_PROBE", "unit-smr"),
     ("discard: never", FETCH,
      "        make_room(self);\n", "        (void)self;\n", "unit-smr"),
-    ("runs: damaged key before a miss is ignored", "actors/storage/runs/runs.c",
+    ("runs: damaged key before a miss is ignored", "actors/storage/lmdb/runs.c",
      "precedes && is_sound(database_span(key), database_span(*record))", "true", "unit-runs"),
-    ("runs: damaged key behind a miss is ignored", "actors/storage/runs/runs.c",
+    ("runs: damaged key behind a miss is ignored", "actors/storage/lmdb/runs.c",
      "!is_sound(database_span(key), database_span(*record))", "false", "unit-runs"),
     ("merge: takes the checkpoint's space", MERGE, "atomic_load(&self->kept_bytes) + ", "", "unit-runs"),
-    ("scans: skipped records are not verified", "actors/storage/base_read.c",
+    ("scans: skipped records are not verified", "actors/storage/tree/tree_read.c",
      "at->record.mv_size < self->interface.page_bytes / 2", "false", "unit-runs"),
     ("cold get reads the pages around its pair", "actors/storage/base.c", " | MDB_NORDAHEAD", "", "unit-cold"),
 ]

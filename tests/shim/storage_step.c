@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/storage/aside.h"
-#include "actors/storage/marks_file.h"
-#include "actors/storage/retired.h"
+#include "actors/storage/db/aside.h"
+#include "actors/storage/log/marks_file.h"
+#include "actors/storage/db/retired.h"
 
 static int order_retirement(const char *directory)
 {

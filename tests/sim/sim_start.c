@@ -74,7 +74,7 @@ static void end(struct start *self)
     wire_map_free(&self->founding.map);
 }
 
-/* Reads the directory as actors/storage/store.c shows it, and takes one step. */
+/* Reads the directory as actors/storage/log/store.c shows it, and takes one step. */
 static enum start_task step(struct sim *sim, struct start *self, const struct sim_node *node)
 {
     struct starter *starter = &self->starter;

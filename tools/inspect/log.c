@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "actors/storage/journal.h"
+#include "actors/storage/log/journal.h"
 #include "tools/inspect/report.h"
 #include "wire/log/batch.h"
 #include "wire/base/hash.h"

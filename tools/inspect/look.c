@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/database.h"
+#include "actors/storage/lmdb/database.h"
 #include "tools/inspect/guard.h"
 #include "tools/inspect/report.h"
 

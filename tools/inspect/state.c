@@ -1,15 +1,15 @@
 /* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/storage/base.h).
  * Which of two tables holds the pairs a record says; in the other one a snapshot may have been on
- * its way. Runs may lie above that table (actors/storage/runs/runs.h). Or a list names sorted files (files.c). */
+ * its way. Runs may lie above that table (actors/storage/lmdb/runs.h). Or a list names sorted files (files.c). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "actors/storage/base.h"
-#include "actors/storage/database.h"
-#include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/lmdb/database.h"
+#include "actors/storage/tree/expiry_runs.h"
 #include "actors/storage/files/files.h"
-#include "actors/storage/runs/runs.h"
+#include "actors/storage/lmdb/runs.h"
 #include "actors/storage/records/state_record.h"
 #include "client/cli/line.h"
 #include "server/store/kv_value.h"

@@ -1,4 +1,4 @@
-/* The journal of a log: commits that are durable and not known to its tables yet (actors/storage/store.h). It is a ring: its end
+/* The journal of a log: commits that are durable and not known to its tables yet (actors/storage/log/store.h). It is a ring: its end
  * goes on at its beginning, over commits that the tables know of.
  *
  * One commit, little-endian; commits follow each other without a gap:

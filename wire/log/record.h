@@ -31,7 +31,7 @@
 #define WIRE_SLOT_RECORD_CHECKSUM 32 /* where in the prefix its checksum is */
 #define WIRE_RECORD_FORMAT 4
 /* Records of this format say the same in the same bytes and are read as well: a directory of it is converted when it is
- * opened (actors/storage/convert.h). Any other one is another program's. */
+ * opened (actors/storage/log/convert.h). Any other one is another program's. */
 #define WIRE_RECORD_FORMAT_BEFORE 3
 /* The identity record alone has this one from before a log holds a note of a feature that programs of commit c9a539e do
  * not know (wire/log/feature.h): they would take that note for damage, and now refuse the directory as it is. */
@@ -41,7 +41,7 @@
 /* The identity record has this one from before the directory holds anything that programs of commit 3015e02 do not know,
  * such as a note of a feature above bit 7. They refuse the directory and change nothing in it. */
 #define WIRE_RECORD_FORMAT_LIFE_CYCLE 7
-/* Likewise, and the state may have runs (actors/storage/runs/runs.h). A note of such a feature brings this one. */
+/* Likewise, and the state may have runs (actors/storage/lmdb/runs.h). A note of such a feature brings this one. */
 #define WIRE_RECORD_FORMAT_RUNS 8
 /* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one, and so does QuePaxa. */
 #define WIRE_RECORD_FORMAT_LARGE_PARTS 9

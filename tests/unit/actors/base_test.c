@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/storage/aside.h"
-#include "actors/storage/database.h"
+#include "actors/storage/db/aside.h"
+#include "actors/storage/lmdb/database.h"
 #include "smr/memory/memory_base.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/dead_reader.h"

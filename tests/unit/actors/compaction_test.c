@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/compaction.h"
-#include "actors/storage/database.h"
+#include "actors/storage/lmdb/compaction.h"
+#include "actors/storage/lmdb/database.h"
 #include "actors/os/crash.h"
 #include "actors/os/disk.h"
 #include "tests/unit/actors/base_stand.h"

@@ -1,6 +1,6 @@
 /* A replica's files, log and state, whose list of free pages is wrong, and what a start makes of
  * them. */
-#include "actors/storage/renew.h"
+#include "actors/storage/lmdb/renew.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 
 #include "actors/storage/base.h"
 #include "actors/os/crash.h"
-#include "actors/storage/database.h"
+#include "actors/storage/lmdb/database.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/capture.h"

@@ -1,4 +1,4 @@
-/* A large state, whose checkpoints are runs (actors/storage/runs/runs.h): where changes go, what merges
+/* A large state, whose checkpoints are runs (actors/storage/lmdb/runs.h): where changes go, what merges
  * cost, and what damage does. state_lives_test.c draws all of that together. */
 #include <pthread.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include <sys/resource.h>
 
 #include "actors/os/disk.h"
-#include "actors/storage/database.h"
+#include "actors/storage/lmdb/database.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/state_model.h"

@@ -1,4 +1,4 @@
-/* A real base with runs (actors/storage/runs/runs.h) beside a model of its pairs in memory. */
+/* A real base with runs (actors/storage/lmdb/runs.h) beside a model of its pairs in memory. */
 #ifndef MADKV_TESTS_ACTORS_STATE_MODEL_H
 #define MADKV_TESTS_ACTORS_STATE_MODEL_H
 

@@ -6,7 +6,7 @@
  * before it (store_past.h), and commits votes, promises, cuts and births, until the disk ends it or fails it
  * (frail_disk.h): by its death or a loss of power, amid any write or flush.
  *
- * Nothing here knows of the journal (actors/storage/store.h). Before the long run come short ones, each in a
+ * Nothing here knows of the journal (actors/storage/log/store.h). Before the long run come short ones, each in a
  * directory of its own, whose first lives end while that is made.
  *
  * What all lives together went through is printed, and the test fails if any of it did not happen. A life that
@@ -185,7 +185,7 @@ static void bear(void)
 
 /* --- lives ------------------------------------------------------------------------------------------ */
 
-/* What the store mends it also says (actors/storage/renew.h). But no life may leave a page that is in use and listed as free. */
+/* What the store mends it also says (actors/storage/lmdb/renew.h). But no life may leave a page that is in use and listed as free. */
 static void check_what_was_said(void)
 {
     char said[4096] = "";

@@ -9,7 +9,7 @@
 #ifndef MADKV_TESTS_ACTORS_STORE_PAST_H
 #define MADKV_TESTS_ACTORS_STORE_PAST_H
 
-#include "actors/storage/store_private.h"
+#include "actors/storage/log/store_private.h"
 
 enum {
     PAST_SLOTS = 600,   /* of a log */

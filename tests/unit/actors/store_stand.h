@@ -2,7 +2,7 @@
 #ifndef MADKV_TESTS_ACTORS_STORE_STAND_H
 #define MADKV_TESTS_ACTORS_STORE_STAND_H
 
-#include "actors/storage/store_private.h"
+#include "actors/storage/log/store_private.h"
 
 struct store_stand {
     char directory[64]; /* fresh, removed afterwards */

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/storage/store_private.h"
+#include "actors/storage/log/store_private.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "actors/storage/base.h"
-#include "actors/storage/expiry/expiry_runs.h"
+#include "actors/storage/tree/expiry_runs.h"
 #include "actors/storage/records/state_record.h"
 #include "server/store/kv_store.h"
 #include "server/store/kv_value.h"

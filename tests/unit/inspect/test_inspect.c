@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "actors/storage/base.h"
-#include "actors/storage/database.h"
-#include "actors/storage/renew.h"
+#include "actors/storage/lmdb/database.h"
+#include "actors/storage/lmdb/renew.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"
 #include "smr/applier/session.h"

@@ -4,10 +4,10 @@
 #include <limits.h>
 #include <sys/stat.h>
 
-#include "actors/storage/database.h"
+#include "actors/storage/lmdb/database.h"
 #include "actors/storage/files/files.h"
 #include "actors/storage/records/state_record.h"
-#include "actors/storage/runs/runs.h"
+#include "actors/storage/lmdb/runs.h"
 #include "tools/admin/replay/wreck_files.h"
 #include "tools/inspect/guard.h"
 #include "wire/cli/say.h"
