@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -54,6 +55,14 @@ uint64_t disk_free_inodes(const char *path)
 {
     struct statvfs system;
     return statvfs(path, &system) == 0 && system.f_files > 0 ? system.f_favail : UINT64_MAX;
+}
+
+uint64_t disk_fit_file_limit(uint64_t bytes)
+{
+    const uint64_t unit = 1 << 20;
+    struct rlimit limit;
+    bool is_limited = getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes;
+    return is_limited ? limit.rlim_cur / unit * unit : bytes;
 }
 
 bool disk_allocate(int file, uint64_t offset, uint64_t bytes)

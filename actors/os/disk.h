@@ -14,6 +14,9 @@ uint64_t disk_free_bytes(const char *path);
 /* How many more files that file system takes; UINT64_MAX: it has no such limit, or does not say. */
 uint64_t disk_free_inodes(const char *path);
 
+/* Returns that size for a file or its map, or less if the process may not write so large a file (ulimit -f). */
+uint64_t disk_fit_file_limit(uint64_t bytes);
+
 /* Allocates so many bytes of a file from `offset` on, and leaves its size as it is. Returns false if the disk or a quota
  * has no room for them; true also if the file system cannot allocate. */
 bool disk_allocate(int file, uint64_t offset, uint64_t bytes);

@@ -23,7 +23,7 @@
  *
  * A record that does not fit its hash, an error of LMDB's that says that the file makes no sense, a failed
  * assertion of LMDB's, and a comparison that does not fit (smr/snapshot/scrub.h) are damage, and nothing more is read
- * from the state. One line says what was found, the whole state is set aside (actors/storage/db/aside.h), and the
+ * from the state. One line says what was found, the whole state is set aside (actors/storage/directory/aside.h), and the
  * process starts again without one, as after a crash: the log and the peers restore it. It is not repaired
  * in place: nobody knows what else is wrong with the file. A replica alone in its group has no peer to
  * restore it, so the line says what to do, and the process ends.

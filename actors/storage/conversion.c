@@ -1,11 +1,5 @@
-/* Moves a state from LMDB's tree into sorted files, while the replica serves.
- *
- * It begins once the directory's format keeps older programs out. Steps copy the pairs in the order of
- * their keys, and each checkpoint goes to both. Then steps compare every pair of the files with the tree.
- * At last one transaction stores the list of files, and from then on they are the state.
- *
- * Until that transaction nobody reads the files, and nothing on the disk names them. So after a crash, a
- * full disk or a snapshot the tree is the state as before, and the conversion begins again. */
+#include "actors/storage/conversion.h"
+
 #include <inttypes.h>
 
 #include "actors/os/clock.h"
@@ -28,69 +22,43 @@ enum {
     TOLD_BYTES = 1 << 20, /* a smaller state is converted without a line in the log */
 };
 
-static bool is_under_way(const struct base *self)
+static bool is_under_way(const struct conversion *self)
 {
-    return self->files.conversion.phase >= CONVERSION_COPYING;
+    return self->phase >= CONVERSION_COPYING;
 }
 
-void conversion_abandon(struct base *self)
+/* Removes the files of a conversion that is under way. It begins again later. */
+static void abandon(struct conversion *self)
 {
     if (!is_under_way(self))
         return;
-    sorted_close(&self->files.sorted, true);
-    self->files.conversion.phase = CONVERSION_NONE;
+    files_close(self->files);
+    self->phase = CONVERSION_NONE;
 }
 
-static void put_off(struct conversion *conversion)
+static void put_off(struct conversion *self)
 {
-    const wire_time wait = RETRY << conversion->failures;
-    conversion->failures += conversion->failures < DOUBLINGS_MAX;
-    conversion->retry_at = clock_now() + wait + (wire_time)(random_u64() % (uint64_t)wait);
+    const wire_time wait = RETRY << self->failures;
+    self->failures += self->failures < DOUBLINGS_MAX;
+    self->retry_at = clock_now() + wait + (wire_time)(random_u64() % (uint64_t)wait);
 }
 
-static void fail(struct base *self, enum wire_error error)
+static void fail(struct conversion *self, enum wire_error error)
 {
-    struct conversion *conversion = &self->files.conversion;
     wire_warn(
         "backer_path '%s': its state was not converted to sorted files: %s; it stays as it is, "
         "and is tried again later",
-        self->directory,
+        self->tree.common->directory,
         error == WIRE_FULL ? "the disk has too little room" : "the copy differs from it");
-    conversion_abandon(self);
-    conversion->phase = error == WIRE_FULL ? CONVERSION_NO_ROOM : CONVERSION_NONE;
-    put_off(conversion);
-}
-
-/* --- checkpoints ------------------------------------------------------------------------------ */
-
-void conversion_begin_checkpoint(struct base *self)
-{
-    if (is_under_way(self))
-        sorted_begin(self->files.sorted, self->files.pairs, self->files.bytes);
-}
-
-/* A key that is not copied yet goes there, too: its copy will have the same value, or be newer. */
-void conversion_put(struct base *self, struct span key, struct span value)
-{
-    if (is_under_way(self))
-        sorted_put(self->files.sorted, key, value);
-}
-
-void conversion_end_checkpoint(struct base *self, bool is_saved)
-{
-    struct files *files = &self->files;
-    if (!is_under_way(self))
-        return;
-    const enum wire_error error =
-        is_saved ? sorted_commit(files->sorted, files->expiries, span_of(NULL, 0)) : WIRE_FULL;
-    if (error != WIRE_OK)
-        fail(self, error);
+    abandon(self);
+    self->phase = error == WIRE_FULL ? CONVERSION_NO_ROOM : CONVERSION_NONE;
+    put_off(self);
 }
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
 struct step {
-    struct base *base;
+    struct conversion *conversion;
     uint64_t bytes;              /* that it has read */
     bool has_more;               /* the tree has pairs behind those */
     struct wire_writer expiries; /* of a copy: as struct smr_expiry_change, ... */
@@ -102,13 +70,13 @@ struct step {
 /* Returns false if the step ends before this pair. */
 static bool take(struct step *step, struct span key, struct span value)
 {
-    struct files *files = &step->base->files;
-    step->has_more = step->bytes >= STEP_FACTOR * files->sizes.step_bytes;
+    struct conversion *self = step->conversion;
+    step->has_more = step->bytes >= STEP_FACTOR * self->files->sizes.step_bytes;
     if (step->has_more)
         return false;
     step->bytes += PAIR_BYTES + key.size + value.size;
-    sorted_key_set(&files->conversion.passed, key);
-    atomic_fetch_add_explicit(&files->conversion.done_pairs, 1, memory_order_relaxed);
+    sorted_key_set(&self->passed, key);
+    atomic_fetch_add_explicit(&self->done_pairs, 1, memory_order_relaxed);
     return true;
 }
 
@@ -118,8 +86,8 @@ static bool copy_pair(void *context, struct span key, struct span value)
     if (!take(step, key, value))
         return false;
     const struct smr_expiry_change change = {
-        {step->base->expiry_of(value), span_of(NULL, key.size)}, true};
-    sorted_put(step->base->files.sorted, key, value);
+        {step->conversion->files->expiry_of(value), span_of(NULL, key.size)}, true};
+    sorted_put(step->conversion->files->sorted, key, value);
     if (change.entry.time_ms != 0) {
         wire_write_raw(&step->expiries, span_of(&change, sizeof change));
         wire_write_raw(&step->keys, key);
@@ -128,17 +96,17 @@ static bool copy_pair(void *context, struct span key, struct span value)
 }
 
 /* The tree's size stands for that of the pairs, until a checkpoint tells it. */
-static enum wire_error copy_some(struct base *self, struct step *step)
+static enum wire_error copy_some(struct conversion *self, struct step *step)
 {
-    struct files *files = &self->files;
-    const struct sorted_key from = files->conversion.passed;
-    sorted_begin(files->sorted, base_count_pairs(self), atomic_load(&self->pairs));
-    base_walk(self, sorted_key_span(&from), copy_pair, step);
+    const struct sorted_key from = self->passed;
+    sorted_begin(self->files->sorted, tree_count_pairs(&self->tree),
+                 atomic_load(&self->tree.pairs));
+    tree_walk(&self->tree, sorted_key_span(&from), copy_pair, step);
     struct smr_expiry_changes changes = {.entries = (void *)step->expiries.data,
                                          .count = step->expiries.size / sizeof *changes.entries};
     for (size_t i = 0, at = 0; i < changes.count; at += changes.entries[i++].entry.key.size)
         changes.entries[i].entry.key.data = step->keys.data + at;
-    const enum wire_error error = sorted_commit(files->sorted, &changes, span_of(NULL, 0));
+    const enum wire_error error = sorted_commit(self->files->sorted, &changes, span_of(NULL, 0));
     wire_writer_free(&step->expiries);
     wire_writer_free(&step->keys);
     return error;
@@ -165,119 +133,109 @@ static bool compare_pair(void *context, struct span key, struct span value)
     return !step->differs;
 }
 
-static enum wire_error compare_some(struct base *self, struct step *step)
+static enum wire_error compare_some(struct conversion *self, struct step *step)
 {
-    struct files *files = &self->files;
-    const struct sorted_key from = files->conversion.passed;
-    const struct sorted_table *table = &sorted_newest(files->sorted)->tables[SORTED_PAIRS];
+    const struct sorted_key from = self->passed;
+    const struct sorted_table *table = &sorted_newest(self->files->sorted)->tables[SORTED_PAIRS];
     const struct sorted_walk walk = {.from = sorted_key_span(&from),
                                      .after = true,
                                      .checks_index = true,
                                      .read_ahead = folder_read_ahead,
-                                     .context = &files->folder};
+                                     .context = &self->base->disk.folder};
     sorted_cursor_open(&step->cursor, table->runs, table->count, &walk);
-    base_walk(self, walk.from, compare_pair, step);
+    tree_walk(&self->tree, walk.from, compare_pair, step);
     const bool is_equal = !step->differs && (step->has_more || next_pair(&step->cursor) == NULL);
     return is_equal && !step->cursor.is_damaged ? WIRE_OK : WIRE_DAMAGED;
 }
 
-static enum wire_error switch_to_files(struct base *self)
+static enum wire_error switch_to_files(struct conversion *self)
 {
-    struct files *files = &self->files;
-    const int no_crash = files->crash_before;
-    files->crash_before = CRASH_SORTED_BEFORE;
-    const enum wire_error error = sorted_commit_again(files->sorted);
-    files->crash_before = no_crash;
+    const enum wire_error error = files_become_state(self->files);
     if (error != WIRE_OK)
         return error;
-    files_measure(self);
-    pthread_mutex_lock(&self->view_lock);
-    pthread_mutex_lock(&self->read_lock);
-    self->is_sorted = files->has_tree = true;
-    pthread_mutex_unlock(&self->read_lock);
-    pthread_mutex_unlock(&self->view_lock);
-    files->conversion.phase = CONVERSION_NONE;
-    if (atomic_load(&self->pairs) >= TOLD_BYTES)
-        wire_say("backer_path '%s': its state is in sorted files now", self->directory);
+    base_switch_to_files(self->base);
+    self->phase = CONVERSION_NONE;
+    if (atomic_load(&self->tree.pairs) >= TOLD_BYTES)
+        wire_say("backer_path '%s': its state is in sorted files now",
+                 self->tree.common->directory);
     return WIRE_OK;
 }
 
 /* A phase that ends within the step goes on with the next one. */
-static enum wire_error go_on(struct base *self)
+static enum wire_error go_on(struct conversion *self)
 {
-    struct conversion *conversion = &self->files.conversion;
-    struct step step = {.base = self};
+    struct step step = {.conversion = self};
     enum wire_error error = WIRE_OK;
-    while (error == WIRE_OK && !step.has_more && conversion->phase != CONVERSION_SWITCHING) {
-        const bool copies = conversion->phase == CONVERSION_COPYING;
+    while (error == WIRE_OK && !step.has_more && self->phase != CONVERSION_SWITCHING) {
+        const bool copies = self->phase == CONVERSION_COPYING;
         error = copies ? copy_some(self, &step) : compare_some(self, &step);
         if (!step.has_more) {
-            conversion->phase = copies ? CONVERSION_COMPARING : CONVERSION_SWITCHING;
-            conversion->passed.size = 0;
+            self->phase = copies ? CONVERSION_COMPARING : CONVERSION_SWITCHING;
+            self->passed.size = 0;
         }
         crash_at(CRASH_SORTED_STEP);
     }
-    return error == WIRE_OK && conversion->phase == CONVERSION_SWITCHING ? switch_to_files(self)
-                                                                         : error;
+    return error == WIRE_OK && self->phase == CONVERSION_SWITCHING ? switch_to_files(self) : error;
 }
 
 /* The checkpoints during the conversion may leave dead records of up to a quarter of the rest. */
-static uint64_t need_of(const struct base *self)
+static uint64_t need_of(const struct conversion *self)
 {
-    const uint64_t by_tree = atomic_load(&self->pairs) + OVERHEAD_BYTES * base_count_pairs(self);
-    const uint64_t live_bytes = atomic_load(&self->live);
+    const uint64_t by_tree =
+        atomic_load(&self->tree.pairs) + OVERHEAD_BYTES * tree_count_pairs(&self->tree);
+    const uint64_t live_bytes = atomic_load(&self->tree.live);
     const uint64_t bytes = (live_bytes > 0 && live_bytes < by_tree ? live_bytes : by_tree) +
-                           2 * atomic_load(&self->expiry.bytes);
+                           2 * atomic_load(&self->tree.expiry.bytes);
     return by_tree == 0 ? 0 : bytes + bytes / 4;
 }
 
 /* The free space does not show a quota, so it also allocates that space on trial. */
-static bool has_room(struct base *self)
+static bool has_room(struct conversion *self)
 {
-    struct conversion *conversion = &self->files.conversion;
     const uint64_t need = need_of(self);
-    const uint64_t room = files_room_for(self, SORTED_OPTIONAL);
+    const uint64_t room = files_room_for(self->files, SORTED_OPTIONAL);
     const bool is_at_quota =
-        need > 0 && room >= need && !folder_can_allocate(&self->files.folder, need);
-    atomic_store(&conversion->need_bytes, need > room ? need - room : need);
+        need > 0 && room >= need && !folder_can_allocate(&self->base->disk.folder, need);
+    atomic_store(&self->need_bytes, need > room ? need - room : need);
     if (is_at_quota)
-        put_off(conversion);
-    if ((room < need || is_at_quota) && conversion->phase != CONVERSION_NO_ROOM)
+        put_off(self);
+    if ((room < need || is_at_quota) && self->phase != CONVERSION_NO_ROOM)
         wire_warn("backer_path '%s': its state stays in LMDB until the disk has room for sorted "
                   "files; free about %" PRIu64 " MB more",
-                  self->directory, atomic_load(&conversion->need_bytes) / 1000000 + 1);
+                  self->tree.common->directory, atomic_load(&self->need_bytes) / 1000000 + 1);
     return room >= need && !is_at_quota;
 }
 
-static bool begin(struct base *self, wire_time now)
+static bool begin_converting(struct conversion *self, wire_time now)
 {
-    struct conversion *conversion = &self->files.conversion;
     uint64_t file_id;
-    if (!base_has_format(self, WIRE_RECORD_FORMAT_SORTED) || self->expiry_of == NULL ||
-        now < conversion->retry_at)
+    if (!common_has_format(self->tree.common, WIRE_RECORD_FORMAT_SORTED) ||
+        self->files->expiry_of == NULL || now < self->retry_at)
         return false;
     if (!has_room(self)) {
-        conversion->phase = CONVERSION_NO_ROOM;
+        self->phase = CONVERSION_NO_ROOM;
         return false;
     }
-    files_open_sorted(self, span_of(NULL, 0), &file_id); /* a new one has no errors */
-    compaction_abandon(&self->compaction);
-    conversion->passed.size = 0;
-    atomic_store(&conversion->done_pairs, 0);
-    atomic_store(&conversion->total_pairs, 2 * base_count_pairs(self));
-    conversion->phase = CONVERSION_COPYING;
-    if (atomic_load(&self->pairs) >= TOLD_BYTES)
+    files_open(self->files, span_of(NULL, 0), random_u64(), &file_id); /* a new one has no errors */
+    compaction_abandon(&self->tree.db->compaction);
+    self->passed.size = 0;
+    atomic_store(&self->done_pairs, 0);
+    atomic_store(&self->total_pairs, 2 * tree_count_pairs(&self->tree));
+    self->phase = CONVERSION_COPYING;
+    if (atomic_load(&self->tree.pairs) >= TOLD_BYTES)
         wire_say("backer_path '%s': converting its state to sorted files, while it serves",
-                 self->directory);
+                 self->tree.common->directory);
     return true;
 }
 
-/* Merges and the index's steps go first, so the runs of the copy stay few. */
-bool conversion_step(struct base *self, wire_time now)
+/* Merges and the index's steps go first, so the runs of the copy stay few. The last step switches to
+ * the files. Returns false if it had nothing to do. */
+static bool take_step(struct conversion *self, wire_time now)
 {
-    if (self->writer != NULL || self->has_staged || (!is_under_way(self) && !begin(self, now)))
+    if (self->tree.db->writer != NULL || self->tree.has_staged ||
+        (!is_under_way(self) && !begin_converting(self, now)))
         return false;
-    enum wire_error error = sorted_step(self->files.sorted);
+    enum wire_error error = sorted_step(self->files->sorted);
     if (error != WIRE_DAMAGED)
         error = go_on(self);
     if (error != WIRE_OK)
@@ -285,14 +243,111 @@ bool conversion_step(struct base *self, wire_time now)
     return true;
 }
 
-void conversion_figures(const struct base *self, struct wire_writer *out)
+/* --- the operations that concern both stores -------------------------------------------------- */
+
+/* A checkpoint begins here. A small state is converted first, and so never writes to the tree. */
+static void announce_expiries(void *conversion, const struct smr_expiry_changes *changes)
 {
-    const struct conversion *conversion = &self->files.conversion;
+    struct conversion *self = conversion;
+    take_step(self, clock_now());
+    self->expiries = changes;
+    const struct smr_base *store = self->files->is_state ? &self->base->sorted : &self->of_tree;
+    store->ops->announce_expiries(store->self, changes);
+}
+
+static void announce(void *conversion, uint64_t pairs, uint64_t bytes)
+{
+    struct conversion *self = conversion;
+    self->pairs = pairs;
+    self->bytes = bytes;
+    self->of_tree.ops->announce(&self->tree, pairs, bytes);
+}
+
+static void begin(void *conversion)
+{
+    struct conversion *self = conversion;
+    if (is_under_way(self))
+        sorted_begin(self->files->sorted, self->pairs, self->bytes);
+    self->of_tree.ops->begin(&self->tree);
+}
+
+/* A key that is not copied yet goes to the files, too: its copy will have the same value, or be
+ * newer. */
+static void put(void *conversion, struct span key, struct span value)
+{
+    struct conversion *self = conversion;
+    if (is_under_way(self))
+        sorted_put(self->files->sorted, key, value);
+    self->of_tree.ops->put(&self->tree, key, value);
+}
+
+static enum wire_error commit(void *conversion, struct span image)
+{
+    struct conversion *self = conversion;
+    const enum wire_error saved = self->of_tree.ops->commit(&self->tree, image);
+    if (is_under_way(self)) {
+        const enum wire_error error =
+            saved == WIRE_OK ? sorted_commit(self->files->sorted, self->expiries, span_of(NULL, 0))
+                             : WIRE_FULL;
+        if (error != WIRE_OK)
+            fail(self, error);
+    }
+    self->expiries = NULL;
+    return saved;
+}
+
+/* A snapshot will replace all pairs, so a conversion is not worth more than one step. */
+static void stage(void *conversion, bool afresh)
+{
+    struct conversion *self = conversion;
+    take_step(self, clock_now());
+    abandon(self);
+    const struct smr_base *store = self->files->is_state ? &self->base->sorted : &self->of_tree;
+    store->ops->stage(store->self, afresh);
+}
+
+static enum wire_error install(void *conversion, struct span image)
+{
+    struct conversion *self = conversion;
+    abandon(self);
+    return self->of_tree.ops->install(&self->tree, image);
+}
+
+static wire_time step(void *conversion, wire_time now)
+{
+    struct conversion *self = conversion;
+    return take_step(self, now) ? now + WIRE_MS
+                                : self->of_tree.ops->compaction->step(&self->tree, now);
+}
+
+static void figures(const void *conversion, struct wire_writer *out)
+{
+    const struct conversion *self = conversion;
     const uint64_t percent =
-        100 * atomic_load(&conversion->done_pairs) / (atomic_load(&conversion->total_pairs) + 1);
-    if (conversion->phase == CONVERSION_NO_ROOM)
-        wire_figure_number(out, "state.conversion_lacks_bytes",
-                           atomic_load(&conversion->need_bytes));
+        100 * atomic_load(&self->done_pairs) / (atomic_load(&self->total_pairs) + 1);
+    self->of_tree.ops->compaction->figures(&self->tree, out);
+    if (self->phase == CONVERSION_NO_ROOM)
+        wire_figure_number(out, "state.conversion_lacks_bytes", atomic_load(&self->need_bytes));
     else if (is_under_way(self))
         wire_figure_number(out, "state.converted_percent", percent < 99 ? percent : 99);
+}
+
+struct smr_base conversion_open(struct conversion *self, struct base *base)
+{
+    self->base = base;
+    self->files = &base->files;
+    self->of_tree = tree_open(&self->tree, &base->db);
+    self->space_ops = *self->of_tree.ops->compaction;
+    self->space_ops.step = step;
+    self->space_ops.figures = figures;
+    self->ops = *self->of_tree.ops;
+    self->ops.compaction = &self->space_ops;
+    self->ops.announce_expiries = announce_expiries;
+    self->ops.announce = announce;
+    self->ops.begin = begin;
+    self->ops.put = put;
+    self->ops.commit = commit;
+    self->ops.stage = stage;
+    self->ops.install = install;
+    return (struct smr_base){.ops = &self->ops, .self = self, .traits = self->of_tree.traits};
 }

@@ -1,97 +1,53 @@
-/* The base's interface. It sends each call to the kind of state that the replica has: LMDB's tree, or
- * sorted files. A conversion changes the kind once, on the checkpointer's thread and with both locks
- * (actors/storage/conversion.c). A view stays with the kind that it was opened on. */
+/* The base's interface. It sends each call to the store in use. A conversion changes that store once,
+ * on the checkpointer's thread and with both locks. A view stays with the store that opened it.
+ *
+ * This file holds read_lock around the applier's reads and `reserve`, and view_lock around
+ * `view_open`. A store takes the locks itself for all else. */
 #include <stdlib.h>
 
-#include "actors/os/clock.h"
 #include "actors/storage/base_private.h"
 #include "wire/base/figures.h"
 
-static const struct smr_compaction_ops tree_space = {.size = base_size,
-                                                     .space = base_space,
-                                                     .step = base_step,
-                                                     .reserve = base_reserve,
-                                                     .figures = base_figures};
-
-static const struct smr_base_ops tree = {.get = base_get,
-                                         .weigh = base_weigh,
-                                         .scan_except = base_scan_except,
-                                         .scan_reverse = base_scan_reverse,
-                                         .scan_expiries = base_scan_expiries,
-                                         .stage = base_stage,
-                                         .stage_commit = base_stage_commit,
-                                         .staged = base_staged,
-                                         .install = base_install,
-                                         .unstage = base_unstage,
-                                         .need = base_need,
-                                         .room = base_free_bytes,
-                                         .compaction = &tree_space,
-                                         .view_image = base_view_image,
-                                         .view_pairs = base_view_pairs,
-                                         .view_bytes = base_view_bytes,
-                                         .view_scan = base_view_scan,
-                                         .view_scan_expiries = base_view_scan_expiries,
-                                         .view_is_dear = base_view_is_dear,
-                                         .view_starves = base_view_starves,
-                                         .view_close = base_view_close};
-
-static const struct smr_compaction_ops sorted_space = {.size = files_size,
-                                                       .space = files_space,
-                                                       .step = files_step,
-                                                       .reserve = files_reserve,
-                                                       .figures = files_figures};
-
-static const struct smr_base_ops sorted = {.get = files_get,
-                                           .weigh = files_weigh,
-                                           .scan_except = files_scan_except,
-                                           .scan_reverse = files_scan_reverse,
-                                           .scan_expiries = files_scan_expiries,
-                                           .stage = files_stage,
-                                           .stage_commit = files_stage_commit,
-                                           .staged = files_staged,
-                                           .install = files_install,
-                                           .unstage = files_unstage,
-                                           .need = files_need,
-                                           .room = files_free_bytes,
-                                           .compaction = &sorted_space,
-                                           .view_image = files_view_image,
-                                           .view_pairs = files_view_pairs,
-                                           .view_bytes = files_view_bytes,
-                                           .view_scan = files_view_scan,
-                                           .view_scan_expiries = files_view_scan_expiries,
-                                           .view_is_dear = files_view_is_dear,
-                                           .view_starves = files_view_starves,
-                                           .view_close = files_view_close};
-
-static const struct smr_base_ops *kind(const struct base *self)
+static const struct smr_base *store_of(const void *base)
 {
-    return self->is_sorted ? &sorted : &tree;
+    return ((const struct base *)base)->store;
+}
+
+void base_switch_to_files(struct base *self)
+{
+    pthread_mutex_lock(&self->common.view_lock);
+    pthread_mutex_lock(&self->common.read_lock);
+    self->store = &self->sorted;
+    pthread_mutex_unlock(&self->common.read_lock);
+    pthread_mutex_unlock(&self->common.view_lock);
 }
 
 /* --- the applier's thread --------------------------------------------------------------------- */
 
-static const struct smr_base_ops *begin_reading(struct base *self)
+static const struct smr_base *begin_reading(struct base *self)
 {
-    pthread_mutex_lock(&self->read_lock);
-    return kind(self);
+    pthread_mutex_lock(&self->common.read_lock);
+    return self->store;
 }
 
 static void end_reading(struct base *self)
 {
-    page_cache_note_lookup(&self->cache, &self->interface.is_cold);
-    pthread_mutex_unlock(&self->read_lock);
+    page_cache_note_lookup(&self->common.cache, &self->interface.is_cold);
+    pthread_mutex_unlock(&self->common.read_lock);
 }
 
 static struct buf *get(void *base, struct span key)
 {
-    struct buf *value = begin_reading(base)->get(base, key);
+    const struct smr_base *store = begin_reading(base);
+    struct buf *value = store->ops->get(store->self, key);
     end_reading(base);
     return value;
 }
 
 static struct smr_weight weigh(void *base, struct span key)
 {
-    const struct smr_weight weight = begin_reading(base)->weigh(base, key);
+    const struct smr_base *store = begin_reading(base);
+    const struct smr_weight weight = store->ops->weigh(store->self, key);
     end_reading(base);
     return weight;
 }
@@ -99,7 +55,8 @@ static struct smr_weight weigh(void *base, struct span key)
 static void scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
                         smr_base_visit *visit, void *context)
 {
-    begin_reading(base)->scan_except(base, from, after, skip, visit, context);
+    const struct smr_base *store = begin_reading(base);
+    store->ops->scan_except(store->self, from, after, skip, visit, context);
     end_reading(base);
 }
 
@@ -111,14 +68,16 @@ static void scan(void *base, struct span from, bool after, smr_base_visit *visit
 static void scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
                          smr_base_visit *visit, void *context)
 {
-    begin_reading(base)->scan_reverse(base, from, after, skip, visit, context);
+    const struct smr_base *store = begin_reading(base);
+    store->ops->scan_reverse(store->self, from, after, skip, visit, context);
     end_reading(base);
 }
 
 static bool scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
                           void *context)
 {
-    const bool has_index = begin_reading(base)->scan_expiries(base, after, visit, context);
+    const struct smr_base *store = begin_reading(base);
+    const bool has_index = store->ops->scan_expiries(store->self, after, visit, context);
     end_reading(base);
     return has_index;
 }
@@ -133,243 +92,233 @@ static void prefetch_one(void *context, size_t index)
 {
     const struct prefetch *prefetch = context;
     struct base *self = prefetch->base;
+    const struct smr_base *store = self->store;
     const uint64_t waits = page_cache_thread_waits();
-    (self->is_sorted ? files_touch : base_touch)(self, prefetch->lookups[index]);
+    store->ops->prefetch(store->self, &prefetch->lookups[index], 1);
     if (!pthread_equal(pthread_self(), prefetch->applier))
-        atomic_fetch_add(&self->cache.worker_waits, page_cache_thread_waits() - waits);
+        atomic_fetch_add(&self->common.cache.worker_waits, page_cache_thread_waits() - waits);
 }
 
 /* The applier's lock protects the workers' reads, too. */
 static void prefetch(void *base, const struct smr_lookup *lookups, size_t count)
 {
     struct base *self = base;
-    pthread_mutex_lock(&self->read_lock);
+    pthread_mutex_lock(&self->common.read_lock);
     workers_run(&self->workers, prefetch_one, &(struct prefetch){self, lookups, pthread_self()},
                 count);
-    pthread_mutex_unlock(&self->read_lock);
+    pthread_mutex_unlock(&self->common.read_lock);
+}
+
+static struct buf *image(void *base)
+{
+    const struct smr_base *store = store_of(base);
+    return store->ops->image(store->self);
 }
 
 static void set_live(void *base, uint64_t live_bytes)
 {
-    atomic_store(&((struct base *)base)->live, live_bytes);
+    const struct smr_base *store = store_of(base);
+    store->ops->compaction->set_live(store->self, live_bytes);
 }
 
 /* The applier calls it at least once a second, and so learns of a conversion. */
 static uint64_t reserve(void *base, uint64_t bytes)
 {
     struct base *self = base;
-    const uint64_t reserved = begin_reading(self)->compaction->reserve(self, bytes);
-    self->interface.appends_all = self->is_sorted;
-    pthread_mutex_unlock(&self->read_lock);
+    const struct smr_base *store = begin_reading(self);
+    const uint64_t reserved = store->ops->compaction->reserve(store->self, bytes);
+    self->interface.traits = store->traits;
+    pthread_mutex_unlock(&self->common.read_lock);
     return reserved;
 }
 
 static void figures(const void *base, struct wire_writer *out)
 {
     const struct base *self = base;
-    wire_figure_number(out, "state.disk_waits", page_cache_waits(&self->cache));
-    wire_figure_number(out, "state.compacting", atomic_load(&self->is_compacting));
-    kind(self)->compaction->figures(self, out);
-    conversion_figures(self, out);
+    const struct smr_base *store = self->store;
+    wire_figure_number(out, "state.disk_waits", page_cache_waits(&self->common.cache));
+    wire_figure_number(out, "state.compacting", atomic_load(&self->db.is_compacting));
+    store->ops->compaction->figures(store->self, out);
 }
 
 /* --- the checkpointer's thread ---------------------------------------------------------------- */
 
-/* A checkpoint begins here. A small state is converted first, and so never writes to the tree. */
 static void announce_expiries(void *base, const struct smr_expiry_changes *changes)
 {
-    struct base *self = base;
-    if (!self->is_sorted)
-        conversion_step(self, clock_now());
-    self->files.expiries = changes;
-    if (!self->is_sorted)
-        base_announce_expiries(self, changes);
+    const struct smr_base *store = store_of(base);
+    store->ops->announce_expiries(store->self, changes);
 }
 
 static void announce(void *base, uint64_t pairs, uint64_t bytes)
 {
-    struct base *self = base;
-    self->files.pairs = pairs;
-    self->files.bytes = bytes;
-    if (!self->is_sorted)
-        base_announce(self, pairs);
+    const struct smr_base *store = store_of(base);
+    store->ops->announce(store->self, pairs, bytes);
 }
 
 static void begin(void *base)
 {
-    struct base *self = base;
-    if (self->is_sorted) {
-        files_begin(self);
-    } else {
-        conversion_begin_checkpoint(self);
-        base_begin(self);
-    }
+    const struct smr_base *store = store_of(base);
+    store->ops->begin(store->self);
 }
 
 static void put(void *base, struct span key, struct span value)
 {
-    struct base *self = base;
-    if (self->is_sorted) {
-        files_put(self, key, value);
-    } else {
-        conversion_put(self, key, value);
-        base_put(self, key, value);
-    }
+    const struct smr_base *store = store_of(base);
+    store->ops->put(store->self, key, value);
 }
 
-static enum wire_error commit(void *base, struct span image)
+static enum wire_error commit(void *base, struct span bytes)
 {
-    struct base *self = base;
-    const enum wire_error error = (self->is_sorted ? files_commit : base_commit)(self, image);
-    if (!self->is_sorted)
-        conversion_end_checkpoint(self, error == WIRE_OK);
-    self->files.expiries = NULL;
-    return error;
+    const struct smr_base *store = store_of(base);
+    return store->ops->commit(store->self, bytes);
 }
 
-/* A snapshot will replace all pairs, so a conversion is not worth more than one step. */
 static void stage(void *base, bool afresh)
 {
-    struct base *self = base;
-    if (!self->is_sorted)
-        conversion_step(self, clock_now());
-    if (!self->is_sorted)
-        conversion_abandon(self);
-    kind(self)->stage(self, afresh);
+    const struct smr_base *store = store_of(base);
+    store->ops->stage(store->self, afresh);
 }
 
 static enum wire_error stage_commit(void *base, struct span mark)
 {
-    return kind(base)->stage_commit(base, mark);
+    const struct smr_base *store = store_of(base);
+    return store->ops->stage_commit(store->self, mark);
 }
 
 static struct buf *staged(void *base)
 {
-    return kind(base)->staged(base);
+    const struct smr_base *store = store_of(base);
+    return store->ops->staged(store->self);
 }
 
-static enum wire_error install(void *base, struct span image)
+static enum wire_error install(void *base, struct span bytes)
 {
-    struct base *self = base;
-    if (!self->is_sorted)
-        conversion_abandon(self);
-    return kind(self)->install(self, image);
+    const struct smr_base *store = store_of(base);
+    return store->ops->install(store->self, bytes);
 }
 
 static void unstage(void *base)
 {
-    kind(base)->unstage(base);
+    const struct smr_base *store = store_of(base);
+    store->ops->unstage(store->self);
+}
+
+static void discard(void *base, bool keeps_state)
+{
+    const struct smr_base *store = store_of(base);
+    store->ops->discard(store->self, keeps_state);
 }
 
 static wire_time step(void *base, wire_time now)
 {
-    struct base *self = base;
-    if (!self->is_sorted && conversion_step(self, now))
-        return now + WIRE_MS;
-    return kind(self)->compaction->step(self, now);
+    const struct smr_base *store = store_of(base);
+    return store->ops->compaction->step(store->self, now);
 }
 
 /* --- any thread ------------------------------------------------------------------------------- */
 
 static uint64_t need(void *base, size_t bytes, uint64_t *spare)
 {
-    return kind(base)->need(base, bytes, spare);
+    const struct smr_base *store = store_of(base);
+    return store->ops->need(store->self, bytes, spare);
 }
 
 static uint64_t room(void *base)
 {
-    return kind(base)->room(base);
+    const struct smr_base *store = store_of(base);
+    return store->ops->room(store->self);
 }
 
 static struct smr_base_size size(void *base, uint64_t live_bytes)
 {
-    return kind(base)->compaction->size(base, live_bytes);
+    const struct smr_base *store = store_of(base);
+    return store->ops->compaction->size(store->self, live_bytes);
 }
 
 static struct smr_base_space space(void *base, uint64_t bytes)
 {
-    return kind(base)->compaction->space(base, bytes);
+    const struct smr_base *store = store_of(base);
+    return store->ops->compaction->space(store->self, bytes);
 }
 
 static void lose(void *base, const char *what)
 {
-    const struct base *self = base;
-    base_damaged_in(self, self->is_sorted ? "state" : "state/data.mdb", what);
+    const struct smr_base *store = store_of(base);
+    store->ops->lose(store->self, what);
 }
 
 static void lose_expiries(void *base, uint64_t (*time_of)(struct span head))
 {
-    struct base *self = base;
-    if (self->is_sorted)
-        sorted_lose_expiries(self->files.sorted);
-    else
-        base_lose_expiries(self, time_of);
+    const struct smr_base *store = store_of(base);
+    store->ops->lose_expiries(store->self, time_of);
 }
 
 /* --- views ------------------------------------------------------------------------------------ */
 
 struct view {
-    const struct smr_base_ops *kind;
+    const struct smr_base_ops *ops;
     void *self;
 };
 
 static void *view_open(void *base)
 {
+    struct base *self = base;
     struct view *view = wire_alloc(sizeof *view);
-    *view = (struct view){&tree, base_view_open(base)};
-    if (view->self == NULL)
-        *view = (struct view){&sorted, files_view_open(base)};
+    pthread_mutex_lock(&self->common.view_lock);
+    const struct smr_base *store = self->store;
+    *view = (struct view){store->ops, store->ops->view_open(store->self)};
+    pthread_mutex_unlock(&self->common.view_lock);
     return view;
 }
 
 static struct buf *view_image(void *self)
 {
     const struct view *view = self;
-    return view->kind->view_image(view->self);
+    return view->ops->view_image(view->self);
 }
 
 static uint64_t view_pairs(void *self)
 {
     const struct view *view = self;
-    return view->kind->view_pairs(view->self);
+    return view->ops->view_pairs(view->self);
 }
 
 static uint64_t view_bytes(void *self)
 {
     const struct view *view = self;
-    return view->kind->view_bytes(view->self);
+    return view->ops->view_bytes(view->self);
 }
 
 static void view_scan(void *self, struct span from, bool after, smr_base_visit *visit,
                       void *context)
 {
     const struct view *view = self;
-    view->kind->view_scan(view->self, from, after, visit, context);
+    view->ops->view_scan(view->self, from, after, visit, context);
 }
 
 static enum wire_error view_scan_expiries(void *self, struct smr_expiry after,
                                           smr_expiry_visit *visit, void *context)
 {
     const struct view *view = self;
-    return view->kind->view_scan_expiries(view->self, after, visit, context);
+    return view->ops->view_scan_expiries(view->self, after, visit, context);
 }
 
 static bool view_is_dear(void *self)
 {
     const struct view *view = self;
-    return view->kind->view_is_dear(view->self);
+    return view->ops->view_is_dear(view->self);
 }
 
 static bool view_starves(void *self)
 {
     const struct view *view = self;
-    return view->kind->view_starves(view->self);
+    return view->ops->view_starves(view->self);
 }
 
 static void view_close(void *self)
 {
     struct view *view = self;
-    view->kind->view_close(view->self);
+    view->ops->view_close(view->self);
     free(view);
 }
 
@@ -387,7 +336,7 @@ const struct smr_base_ops base_switch_ops = {.get = get,
                                              .scan_except = scan_except,
                                              .scan_reverse = scan_reverse,
                                              .scan_expiries = scan_expiries,
-                                             .image = base_image,
+                                             .image = image,
                                              .announce = announce,
                                              .announce_expiries = announce_expiries,
                                              .begin = begin,
@@ -398,7 +347,7 @@ const struct smr_base_ops base_switch_ops = {.get = get,
                                              .staged = staged,
                                              .install = install,
                                              .unstage = unstage,
-                                             .discard = base_discard,
+                                             .discard = discard,
                                              .need = need,
                                              .room = room,
                                              .compaction = &switch_space,

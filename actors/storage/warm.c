@@ -37,10 +37,10 @@ static void map_ahead(const struct base *self)
     MDB_val key;
     MDB_val record;
     const wire_time end = clock_now() + MAP_AHEAD_LIMIT;
-    const uint64_t extent = database_extent(self->env);
-    if (mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn) != 0)
+    const uint64_t extent = database_extent(self->db.env);
+    if (mdb_txn_begin(self->db.env, NULL, MDB_RDONLY, &txn) != 0)
         return;
-    if (mdb_cursor_open(txn, self->tables[base_current(self, txn)], &cursor) == 0) {
+    if (mdb_cursor_open(txn, self->db.tables[state_db_current(&self->db, txn)], &cursor) == 0) {
         if (mdb_cursor_get(cursor, &key, &record, MDB_FIRST) == 0) {
             const uint8_t *at = record.mv_data;
             at -= (uintptr_t)at % MAP_STEP_BYTES;
@@ -54,11 +54,11 @@ static void map_ahead(const struct base *self)
 
 void base_map_ahead(struct base *self)
 {
-    if (self->is_sorted)
+    if (self->files.is_state)
         return;
-    pthread_mutex_lock(&self->view_lock);
+    pthread_mutex_lock(&self->common.view_lock);
     map_ahead(self);
-    pthread_mutex_unlock(&self->view_lock);
+    pthread_mutex_unlock(&self->common.view_lock);
 }
 
 /* --- the page cache --------------------------------------------------------------------------- */
@@ -86,11 +86,11 @@ static bool read_pieces(struct base *self)
     struct base_warming *warming = &self->warming;
     char name[FOLDER_NAME_BYTES] = "data.mdb";
     if (warming->bytes == 0)
-        folder_list(&self->files.folder, add_id, &warming->ids);
+        folder_list(&self->disk.folder, add_id, &warming->ids);
     const uint64_t *ids = (const void *)warming->ids.data;
     if (warming->file > 0)
         folder_name(ids[warming->file - 1], name);
-    const int file = openat(self->files.folder.directory, name, O_RDONLY | O_CLOEXEC);
+    const int file = openat(self->disk.folder.directory, name, O_RDONLY | O_CLOEXEC);
     bool has_more = true;
     for (int i = 0; i < STEP_PIECES && has_more; i++)
         has_more = read_piece(warming, file);
@@ -105,11 +105,12 @@ static bool read_pieces(struct base *self)
 bool base_warm(struct base *self, uint64_t memory_bytes)
 {
     const uint64_t room = memory_bytes / 4 * 3;
-    const uint64_t bytes = atomic_load(self->is_sorted ? &self->files.file_bytes : &self->pairs);
-    const bool fits = bytes <= room && (self->is_sorted || self->warming.bytes < room);
+    const uint64_t bytes =
+        atomic_load(self->files.is_state ? &self->files.file_bytes : &self->conversion.tree.pairs);
+    const bool fits = bytes <= room && (self->files.is_state || self->warming.bytes < room);
     const bool has_more = fits && read_pieces(self);
     if (!has_more) {
-        page_cache_set_short(&self->cache, !fits);
+        page_cache_set_short(&self->common.cache, !fits);
         wire_writer_free(&self->warming.ids);
         self->warming = (struct base_warming){0};
     }

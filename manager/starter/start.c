@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "actors/storage/log/marks_file.h"
+#include "actors/storage/directory/marks_file.h"
 #include "actors/os/random.h"
 #include "actors/runtime/actor.h"
 #include "manager/starter/starter.h"

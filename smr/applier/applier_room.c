@@ -82,27 +82,28 @@ static bool admits_by_room(const struct applier *self)
 }
 
 /* Reserves space for two regular checkpoints at most, since the file keeps it, and for writes in
- * flight. A base with pages reserves twice the bytes that it is told. One without gives the space back on a short disk,
- * so there it is told all. */
+ * flight. A base that keeps its reserve takes twice the bytes that it is told. One that returns it on a short disk is
+ * told all there. */
 static uint64_t reserve(const struct applier *self, size_t unsaved)
 {
     const struct smr_base *base = self->machine.base;
     size_t regular = self->checkpointing.changed_bytes;
     if (base->ops->compaction == NULL)
         return 0;
-    bool is_short = base->appends_all && self->room / HURRY_SHARE / 2 < unsaved;
+    bool is_short = base->traits.returns_reserve && self->room / HURRY_SHARE / 2 < unsaved;
     size_t bytes = unsaved / 2 < regular || is_short ? unsaved : 2 * regular;
     bytes += admits_by_room(self) ? IN_FLIGHT_BYTES / 2 : 0;
     return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
 }
 
-/* A base without pages reserves too little for all writes in flight, so it always needs some of the disk. The log then
- * refuses writes as soon as another program has taken the rest, though its own file may have room for them. */
+/* A base that returns its reserve has too little for all writes in flight, so it always needs some of the disk. The log
+ * then refuses writes as soon as another program has taken the rest, though its own file may have room for them. */
 uint64_t applier_unreserved_need(const struct applier *self)
 {
     const struct smr_base *base = self->machine.base;
-    uint64_t least =
-        base != NULL && base->appends_all && admits_by_room(self) ? UNRESERVED_BYTES_MIN : 0;
+    uint64_t least = base != NULL && base->traits.returns_reserve && admits_by_room(self)
+                         ? UNRESERVED_BYTES_MIN
+                         : 0;
     return self->need > self->reserved + least ? self->need - self->reserved : least;
 }
 
@@ -144,7 +145,7 @@ struct applier_limit applier_limit_of(const struct applier *self)
         return (struct applier_limit){.is_full = true};
     uint64_t fitting = room_for_large_values(self) >= need ? space->gap_value_bytes : 0;
     if (fitting == 0)
-        fitting = base->page_bytes - SMR_BASE_VALUE_HEAD_BYTES;
+        fitting = space->small_value_bytes;
     return (struct applier_limit){.value_bytes_max = fitting};
 }
 

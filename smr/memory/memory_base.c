@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include "smr/machine.h"
 
+enum { CHANGE_BYTES_MIN = 1536 }; /* as the older store of a real base counts */
+
 struct pair {
     struct buf *key;   /* owned */
     struct buf *value; /* owned; in a checkpoint NULL: remove the key */
@@ -436,7 +438,7 @@ struct smr_base smr_memory_base_new(void)
 {
     struct memory_base *self = wire_calloc(1, sizeof *self);
     self->lost = &self->own_lost;
-    return (struct smr_base){.ops = &memory_ops, .self = self};
+    return (struct smr_base){.ops = &memory_ops, .self = self, .traits.change_bytes_min = CHANGE_BYTES_MIN};
 }
 
 bool smr_memory_base_damage(struct smr_base base, unsigned place)

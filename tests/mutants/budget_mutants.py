@@ -32,6 +32,6 @@ BUDGET_MUTANTS: list[tuple[str, ...]] = [("budget: " + name, *rest) for name, *r
     ("full disk takes any TTL", REQUESTS, " && !traits->copies)", ")", "unit-smr"),
     ("full disk refuses the renewal of a large lease", "server/machine/kv_frees.c",
      "found.expiry == 0 ? bytes : 0", "bytes", "unit-kv"),
-    ("large value's pages are not counted", "server/store/kv_store.c", " + self->active.paged_bytes", "", "unit-kv"),
+    ("large value's pages are not counted", "server/store/kv_store.c", " + self->active.costly_bytes", "", "unit-kv"),
     ("dropped keys are never swept", "server/machine/kv_sweep.c", " || wants_dropped(store)", "", "unit-kv"),
 ]]

@@ -31,7 +31,7 @@ FLUSHES = {
     "wire/cli/flush.c": [("any directory", KEYS), ("a file system", "power: may_not_read"), ("any path", KEYS)],
     "wire/auth/key_files.c": [("a key file", KEYS), ("a key file's name", KEYS)],
     "actors/os/small_file.c": [("a small file", "power: set_mark"), ("a small file's name", "power: set_mark")],
-    "actors/storage/db/aside.c": [
+    "actors/storage/directory/aside.c": [
         ("the removal of the list of sorted files", "power: wipe"), ("the removal of the sorted files", "power: wipe"),
         ("the name of a damaged state", "power: put_aside"), ("the removal of a damaged state", "power: remove_aside")],
     "actors/storage/base.c": [("the name of the state's directory", "power: new_state")],
@@ -39,13 +39,13 @@ FLUSHES = {
     "actors/storage/lmdb/database.c": [
         ("a new data.mdb", "store-lives"), ("the name of a new data.mdb", "power: compacted"),
         ("the name of a data.mdb that a dead process made", "store-lives"), ("a commit of LMDB", REPLICA)],
-    "actors/storage/files/folder.c": [("a sorted file", REPLICA), ("the names of sorted files", REPLICA)],
+    "actors/storage/directory/folder.c": [("a sorted file", REPLICA), ("the names of sorted files", REPLICA)],
     "actors/storage/log/journal.c": [
         ("the journal's head", REPLICA),
         ("a new journal's zeros", Needless("the flush of its head follows before any table names the journal")),
         ("the journal's name", REPLICA), ("a commit in the journal", REPLICA)],
-    "actors/storage/log/marks_file.c": [("the removal of the marks", "power: clear_marks")],
-    "actors/storage/db/retired.c": [
+    "actors/storage/directory/marks_file.c": [("the removal of the marks", "power: clear_marks")],
+    "actors/storage/directory/retired.c": [
         ("the order to retire a disk", "power: [order"), ("each move of a retired file", "power: [retire"),
         ("the name of the folder for retired files", "power: [retire"), ("the end of a retirement", "power: [retire")],
     "actors/storage/log/store_open.c": [("the name of a replica's directory", KILLED)],
@@ -97,7 +97,7 @@ FLUSH_MUTANTS = [
     ("no flush of the names above a new directory's", "wire/cli/flush.c", "        if (code != 0 && code != EACCES",
      "        if (code == 0 || code != EACCES", KILLED),
     ("no flush of sorted files' names before their list", "actors/storage/files/files_write.c",
-     "folder_flush(&files->folder)", "WIRE_OK", REPLICA),
+     "self->disk.ops->flush_names(self->disk.self)", "WIRE_OK", REPLICA),
     ("no flush of a follower's log before its moment", "tools/admin/follow/tape.c", "tape_sync(self);",
      "WIRE_EXIT_OK;", FOLLOWER),
     ("no flush of a follower's moment", "tools/admin/follow/tape.c", "piece_sync(&self->list)",

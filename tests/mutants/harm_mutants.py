@@ -1,7 +1,7 @@
 """Mutants of the rules that keep slowness and full disks from costing data: see mutants.py."""
 
 LAG, ROOM, REFILL = "smr/lag/lag.c", "smr/applier/applier_room.c", "smr/refill.c"
-KEEPER, BASE, GUEST = "smr/keeper/learner_snapshot.c", "actors/storage/base.c", "server/joiner/guest.c"
+KEEPER, BASE, GUEST = "smr/keeper/learner_snapshot.c", "actors/storage/db/state_db_damage.c", "server/joiner/guest.c"
 UNIT = "unit-smr"
 
 HARM_MUTANTS = [

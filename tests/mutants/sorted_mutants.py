@@ -4,8 +4,8 @@ FILE, WRITER, LIST, CURSOR, PLAN, SCAN, SPACE, MERGE, EXPIRIES, STEPS, SORTED = 
     f"actors/storage/sorted/{name}.c" for name in
     ("file", "file_writer", "list", "cursor", "plan", "scan", "space", "merge", "expiries", "steps", "sorted"))
 DELETES = "actors/storage/sorted/deletes.c"
-CONVERSION, FILES, FOLDER, SWITCH = (
-    f"actors/storage/files/{name}.c" for name in ("conversion", "files_write", "folder", "switch"))
+CONVERSION, FILES, FOLDER, DISK = (f"actors/storage/{name}.c" for name in
+                                   ("conversion", "files/files_write", "directory/folder", "real_disk"))
 COSTS = "unit-sorted-costs"
 FAULTS, DAMAGE, MERGES, REAL = "unit-sorted-faults", "unit-sorted-damage", "unit-sorted-merges", "unit-conversion"
 
@@ -59,15 +59,14 @@ SORTED_MUTANTS: list[tuple[str, ...]] = [("sorted files: " + name, *rest) for na
     ("merge outlives a snapshot", SORTED, "        sorted_merge_cancel(self, table);\n", "        continue;\n", FAULTS),
     ("missing file passes", SORTED, "if (broken != NULL) {", "if (false) {", DAMAGE),
     ("converts beside older programs", CONVERSION, "WIRE_RECORD_FORMAT_SORTED", "0", REAL),
-    ("conversion misses a checkpoint", SWITCH, "        conversion_put(self, key, value);\n", "", REAL),
+    ("conversion misses a checkpoint", CONVERSION, "sorted_put(self->files->sorted, key, value);", "(void)0;", REAL),
     ("conversion ignores a difference", CONVERSION, "const bool is_equal = ", "const bool is_equal = true || ", REAL),
     ("conversion begins without room", CONVERSION, "return room >= need && !is_at_quota;", "return true;", REAL),
-    ("unfinished conversion is stored", FILES,
-     "if (!self->is_sorted && files->conversion.phase != CONVERSION_SWITCHING)", "if (false)", REAL),
-    ("start keeps files that no list names", FILES, "        folder_remove(files, id);\n", "        return;\n", REAL),
-    ("start removes files whose list is lost", FILES, "if (stored != NULL || has_image)", "if (true)", REAL),
-    ("merges use up the reserve", "actors/storage/files/files_room.c", "atomic_load(&files->least_reserve)",
-     "atomic_exchange(&files->least_reserve, 0)", REAL),
-    ("hole does not refill the reserve", FILES, "bytes);\n    files_refill_reserve(files);", "bytes);", REAL),
+    ("unfinished conversion is stored", FILES, "if (!self->stores_lists)", "if (false)", REAL),
+    ("start keeps files that no list names", DISK, "        folder_remove(files->disk.self, id);\n", "        return;\n", REAL),
+    ("start removes files whose list is lost", DISK, "if (files->is_state || has_image)", "if (true)", REAL),
+    ("merges use up the reserve", "actors/storage/files/files_room.c", "atomic_load(&self->least_reserve)",
+     "atomic_exchange(&self->least_reserve, 0)", REAL),
+    ("hole does not refill the reserve", FILES, "bytes);\n    files_refill_reserve(self);", "bytes);", REAL),
     ("writes never get the reserve", FOLDER, "= shrink_reserve(self, bytes);", "= false;", REAL),
 ]]

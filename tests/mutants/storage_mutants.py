@@ -1,6 +1,7 @@
 """Mutants of storage and its back-pressure, and of threads and sockets. See mutants.py."""
 
-RUNS, MERGE, COMPACTION = (f"actors/storage/{name}.c" for name in ("base_runs", "base_merge", "compaction"))
+RUNS, MERGE, COMPACTION = (f"actors/storage/{name}.c" for name in
+                           ("tree/tree_runs", "tree/tree_merge", "lmdb/compaction"))
 TXN = "actors/storage/db/state_db_write.c"
 ROOM, FETCH = "smr/applier/applier_room.c", "smr/snapshot/fetch.c"
 
@@ -15,7 +16,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("runs: filter clears all runs at once", "actors/storage/tree/run_filter.c",
      "read_cell(self, cell) & ~runs_bit(run)", "0", "unit-runs"),
     ("runs: unfinished run stays in the copy", RUNS,
-     "base_delete_from_runs(self, cursor, database_span(key))", "mdb_cursor_del(cursor, 0)", "unit-runs"),
+     "state_db_delete_from_runs(self->db, cursor, database_span(key))", "mdb_cursor_del(cursor, 0)", "unit-runs"),
     ("runs: dense changes go into a run", RUNS,
      "if (cost <= budget) {", "if (false) {", "unit-runs"),
     ("runs: scattered changes go into the tree", RUNS,
@@ -42,15 +43,15 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("merge: step has no end", MERGE,
      " && bytes < bytes_max;", ";", "unit-runs"),
     ("merge: tree keeps its old value", MERGE,
-     "base_put_record(self, self->current, key, value, BASE_ANYWHERE);", "", "unit-runs"),
+     "state_db_put(self->db, self->current, key, value, STATE_DB_ANYWHERE);", "", "unit-runs"),
     ("merge: deleted copies are not verified", MERGE,
      "if (stored_key.size > RUNS_NUMBER_BYTES)", "if (false)", "unit-runs"),
     ("merge: copy keeps what left the runs", MERGE,
-     "base_delete_from_runs(self, cursor, stored_key)", "mdb_cursor_del(cursor, 0)", "unit-runs"),
+     "state_db_delete_from_runs(self->db, cursor, stored_key)", "mdb_cursor_del(cursor, 0)", "unit-runs"),
     ("merge: copy lacks what came into the tree", TXN,
      "    note_change(self, table, key, value.size);\n", "", "unit-runs"),
     ("merge: meets an unfinished run", MERGE,
-     "    base_drop_unfinished(self);\n", "", "unit-runs"),
+     "    tree_drop_unfinished(self);\n", "", "unit-runs"),
     ("reserve: checkpoint does not count its space", "actors/storage/tree/base_room.c",
      "    room += database_reserved(env);\n", "", "unit-runs"),
     ("reserve: logs are left nothing", "actors/storage/tree/tree_space.c",
@@ -69,7 +70,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
      "unit-smr"),
     ("pressure: gap never ends", "smr/api/api_queue.c", "now < self->gap_until", "now > 0", "unit-smr"),
     ("pressure: deletes cost no page", "server/store/kv_store.c",
-     "paged * self->base->page_bytes + ", "", "unit-kv"),
+     "costly * traits->costly_bytes + ", "", "unit-kv"),
     ("scans: passed deletes are free", "server/store/kv_store.c",
      "merge->store->skipped++;", "(void)merge;", "unit-kv"),
     ("scans: wish for a checkpoint is ignored", "smr/applier/applier_checkpoint.c",
@@ -86,8 +87,8 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
      "precedes && is_sound(database_span(key), database_span(*record))", "true", "unit-runs"),
     ("runs: damaged key behind a miss is ignored", "actors/storage/lmdb/runs.c",
      "!is_sound(database_span(key), database_span(*record))", "false", "unit-runs"),
-    ("merge: takes the checkpoint's space", MERGE, "atomic_load(&self->kept_bytes) + ", "", "unit-runs"),
+    ("merge: takes the checkpoint's space", MERGE, "atomic_load(&self->common->kept_bytes) + ", "", "unit-runs"),
     ("scans: skipped records are not verified", "actors/storage/tree/tree_read.c",
-     "at->record.mv_size < self->interface.page_bytes / 2", "false", "unit-runs"),
-    ("cold get reads the pages around its pair", "actors/storage/base.c", " | MDB_NORDAHEAD", "", "unit-cold"),
+     "at->record.mv_size < self->page_bytes / 2", "false", "unit-runs"),
+    ("cold get reads the pages around its pair", "actors/storage/db/state_db.c", " | MDB_NORDAHEAD", "", "unit-cold"),
 ]

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/storage/db/aside.h"
-#include "actors/storage/log/marks_file.h"
-#include "actors/storage/db/retired.h"
+#include "actors/storage/directory/aside.h"
+#include "actors/storage/directory/marks_file.h"
+#include "actors/storage/directory/retired.h"
 
 static int order_retirement(const char *directory)
 {

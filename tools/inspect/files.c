@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "actors/storage/files/folder.h"
+#include "actors/storage/directory/folder.h"
 #include "actors/storage/sorted/cursor.h"
 #include "actors/storage/sorted/salvage.h"
 #include "tools/inspect/guard.h"

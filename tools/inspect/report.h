@@ -39,7 +39,7 @@ struct inspect_file {
 
 struct inspect_report {
     const char *path; /* the directory, as given */
-    bool reads_aside; /* it takes the state from state.damaged (actors/storage/db/aside.h) */
+    bool reads_aside; /* it takes the state from state.damaged (actors/storage/directory/aside.h) */
     FILE *calls;      /* gets a PUT for each sound pair of a server's state; may be NULL */
     bool escaped;     /* with escapes (client/cli/line.h); else without the pairs that need them, ... */
     uint64_t left_out; /* ... so many */

@@ -8,7 +8,7 @@
 #include "actors/storage/base.h"
 #include "actors/storage/lmdb/database.h"
 #include "actors/storage/tree/expiry_runs.h"
-#include "actors/storage/files/files.h"
+#include "actors/storage/db/state_db.h"
 #include "actors/storage/lmdb/runs.h"
 #include "actors/storage/records/state_record.h"
 #include "client/cli/line.h"

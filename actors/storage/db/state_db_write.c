@@ -4,32 +4,22 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "actors/storage/base_private.h"
+#include "actors/storage/db/state_db.h"
 #include "actors/storage/lmdb/lock.h"
 #include "actors/storage/records/state_record.h"
 
-bool base_is_full(int code)
+bool state_db_is_full(int code)
 {
     return code == MDB_MAP_FULL || code == ENOSPC || code == EDQUOT;
 }
 
-void base_begin_writing(struct base *self, bool staged)
+void state_db_begin(struct state_db *self)
 {
     assert(self->writer == NULL);
     self->code = database_begin(self->env, &self->writer);
-    if (self->code != 0)
-        return;
-    const enum table current = base_current(self, self->writer);
-    self->target = !staged ? current : current == KV ? KV2 : KV;
-    const uint64_t unused = database_unused(self->writer, self->tables, base_table_count(self));
-    base_room_begin(&self->room, staged, mdb_txn_id(self->writer),
-                    database_tree(self->writer, self->tables[self->target]) +
-                        (staged ? 0 : atomic_load(&self->run_bytes)),
-                    unused, atomic_load(&self->viewed));
-    self->room.is_retry = !staged && atomic_load(&self->full);
 }
 
-bool base_end_transaction(struct base *self)
+bool state_db_end(struct state_db *self)
 {
     MDB_txn *txn = self->writer;
     self->writer = NULL;
@@ -37,63 +27,58 @@ bool base_end_transaction(struct base *self)
         mdb_txn_abort(txn);
     } else if (self->code == 0) {
         self->code = database_commit(self->env, txn);
-        if (self->code != 0 && !base_is_full(self->code) && !database_is_damage(self->code))
+        if (self->code != 0 && !state_db_is_full(self->code) && !database_is_damage(self->code))
             lock_note(LOCK_STATE_FAILED);
     }
-    if (self->code != 0 && !base_is_full(self->code))
-        base_die(self, "a checkpoint or snapshot cannot be written", self->code);
+    if (self->code != 0 && !state_db_is_full(self->code))
+        state_db_die(self, "a checkpoint or snapshot cannot be written", self->code);
     return self->code != 0;
 }
 
-void base_commit_part(struct base *self)
-{
-    if (!base_end_transaction(self))
-        base_begin_writing(self, false);
-}
-
 /* Other threads can use a table only after the transaction that opened it, so it gets its own. */
-void base_make_tables(struct base *self, enum table last)
+bool state_db_add_table(struct state_db *self)
 {
-    for (size_t next; self->code == 0 && (next = base_table_count(self)) <= last;) {
-        MDB_dbi table;
-        self->code = mdb_dbi_open(self->writer, base_names[next], MDB_CREATE, &table);
-        if (base_end_transaction(self))
-            return;
-        pthread_mutex_lock(&self->view_lock);
-        pthread_mutex_lock(&self->read_lock);
-        self->tables[next] = table;
-        pthread_mutex_unlock(&self->read_lock);
-        pthread_mutex_unlock(&self->view_lock);
-        base_begin_writing(self, false);
-    }
+    const size_t next = state_db_table_count(self);
+    MDB_dbi table;
+    self->code = mdb_dbi_open(self->writer, state_db_names[next], MDB_CREATE, &table);
+    if (state_db_end(self))
+        return true;
+    pthread_mutex_lock(&self->common->view_lock);
+    pthread_mutex_lock(&self->common->read_lock);
+    self->tables[next] = table;
+    pthread_mutex_unlock(&self->common->read_lock);
+    pthread_mutex_unlock(&self->common->view_lock);
+    return false;
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
 
 /* A compaction copies META in its last step, and is abandoned before a snapshot is staged. */
-static void note_change(struct base *self, enum table table, struct span key, size_t value_bytes)
+static void note_change(struct state_db *self, enum table table, struct span key,
+                        size_t value_bytes)
 {
-    static const enum compaction_table large[BASE_TABLES] = {[KV] = COMPACTION_TREE,
-                                                             [KV2] = COMPACTION_TREE,
-                                                             [RUNS] = COMPACTION_RUNS,
-                                                             [EXPIRIES] = COMPACTION_EXPIRIES};
+    static const enum compaction_table large[STATE_DB_TABLES] = {[KV] = COMPACTION_TREE,
+                                                                 [KV2] = COMPACTION_TREE,
+                                                                 [RUNS] = COMPACTION_RUNS,
+                                                                 [EXPIRIES] = COMPACTION_EXPIRIES};
     if (table != META)
         compaction_note(&self->compaction, large[table], key, value_bytes);
 }
 
-void base_put_record(struct base *self, enum table table, struct span key, struct span value,
-                     enum base_place place)
+void state_db_put(struct state_db *self, enum table table, struct span key, struct span value,
+                  enum state_db_place place)
 {
     if (self->code != 0)
         return;
-    const bool may_guard = table != META && base_has_format(self, WIRE_RECORD_FORMAT_EXPIRIES);
+    const bool may_guard =
+        table != META && common_has_format(self->common, WIRE_RECORD_FORMAT_EXPIRIES);
     const size_t size = state_record_size(value.size, may_guard);
     MDB_val at = database_val(key);
     MDB_val room = {.mv_size = size};
     note_change(self, table, key, value.size);
     self->code = mdb_put(self->writer, self->tables[table], &at, &room,
-                         MDB_RESERVE | (place == BASE_ANYWHERE ? 0 : MDB_APPEND));
-    if (self->code == MDB_KEYEXIST && place == BASE_MAYBE_LAST) {
+                         MDB_RESERVE | (place == STATE_DB_ANYWHERE ? 0 : MDB_APPEND));
+    if (self->code == MDB_KEYEXIST && place == STATE_DB_MAYBE_LAST) {
         room = (MDB_val){.mv_size = size};
         self->code = mdb_put(self->writer, self->tables[table], &at, &room, MDB_RESERVE);
     }
@@ -101,7 +86,7 @@ void base_put_record(struct base *self, enum table table, struct span key, struc
         state_record_write(table == RUNS ? runs_hashed_key(key) : key, value, room.mv_data, size);
 }
 
-void base_delete_record(struct base *self, enum table table, struct span key)
+void state_db_delete(struct state_db *self, enum table table, struct span key)
 {
     MDB_val at = database_val(key);
     if (self->code != 0)
@@ -111,14 +96,14 @@ void base_delete_record(struct base *self, enum table table, struct span key)
     self->code = code == MDB_NOTFOUND ? 0 : code;
 }
 
-int base_delete_from_runs(struct base *self, MDB_cursor *cursor, struct span stored_key)
+int state_db_delete_from_runs(struct state_db *self, MDB_cursor *cursor, struct span stored_key)
 {
     note_change(self, RUNS, stored_key, 0);
     return mdb_cursor_del(cursor, 0);
 }
 
 /* If a table has large values, LMDB reads its pages one by one to drop it. A scan fetches them sooner. */
-void base_empty_table(struct base *self, enum table table)
+void state_db_empty_table(struct state_db *self, enum table table)
 {
     const MDB_dbi handle = self->tables[table];
     struct runs_cursor cursor;
@@ -134,4 +119,13 @@ void base_empty_table(struct base *self, enum table table)
         runs_cursor_close(&cursor);
     }
     self->code = mdb_drop(self->writer, handle, 0);
+}
+
+enum wire_error state_db_put_list(struct state_db *self, struct span list, struct span image)
+{
+    state_db_begin(self);
+    state_db_put(self, META, span_text(FILES_NAME), list, STATE_DB_ANYWHERE);
+    if (image.size > 0)
+        state_db_put(self, META, span_text("image"), image, STATE_DB_ANYWHERE);
+    return state_db_end(self) ? WIRE_FULL : WIRE_OK;
 }

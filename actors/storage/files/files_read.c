@@ -1,7 +1,9 @@
 /* Reads the sorted files, for the applier and for views. */
+#include <assert.h>
 #include <stdlib.h>
 
-#include "actors/storage/base_private.h"
+#include "actors/storage/files/files_private.h"
+#include "actors/storage/records/read_ahead.h"
 #include "wire/base/hash.h"
 
 /* A report is a system call. A new key reads a page in each run, and a seek a dozen, so only one write
@@ -10,9 +12,10 @@ enum { SAMPLE_EVERY = 8 };
 
 /* --- the applier's thread --------------------------------------------------------------------- */
 
-static const struct sorted_table *pairs_of(const struct base *self)
+static const struct sorted_table *pairs_of(const struct files *self)
 {
-    return &self->files.current->tables[SORTED_PAIRS];
+    assert(self->current != NULL); /* invariant 1 */
+    return &self->current->tables[SORTED_PAIRS];
 }
 
 static void note_use(void *cache, struct span bytes)
@@ -21,52 +24,67 @@ static void note_use(void *cache, struct span bytes)
 }
 
 /* Returns true if a write or a scan is to report the pages of indexes that it reads. */
-static bool is_sampled(struct base *self)
+static bool is_sampled(struct files *self)
 {
-    return page_cache_is_short(&self->cache) && ++self->files.short_reads % SAMPLE_EVERY == 0;
+    return page_cache_is_short(&self->common->cache) && ++self->short_reads % SAMPLE_EVERY == 0;
 }
 
 /* Returns false if the key has no pair. */
-static bool find(struct base *self, struct span key, bool reports, struct sorted_record *record)
+static bool find(struct files *self, struct span key, bool reports, struct sorted_record *record)
 {
     const struct sorted_lookup lookup = {key, wire_hash(key), reports ? note_use : NULL,
-                                         &self->cache};
+                                         &self->common->cache};
     const enum wire_error error = sorted_table_look_up(pairs_of(self), &lookup, record);
     if (error == WIRE_DAMAGED)
         files_damaged(self);
     return error == WIRE_OK;
 }
 
-struct buf *files_get(void *base, struct span key)
+struct buf *files_get(void *store, struct span key)
 {
-    struct base *self = base;
+    struct files *self = store;
     struct sorted_record record;
-    if (!find(self, key, page_cache_is_short(&self->cache), &record))
+    if (!find(self, key, page_cache_is_short(&self->common->cache), &record))
         return NULL;
     read_ahead_value(record.value);
-    if (!sorted_record_is_sound(&record))
+    if (!sorted_record_is_sound(&record)) {
         files_damaged(self);
-    page_cache_note_use(&self->cache, record.value);
+        return NULL;
+    }
+    page_cache_note_use(&self->common->cache, record.value);
     return buf_copy(record.value);
 }
 
-struct smr_weight files_weigh(void *base, struct span key)
+struct smr_weight files_weigh(void *store, struct span key)
 {
-    struct base *self = base;
+    struct files *self = store;
     struct sorted_record record;
     if (!find(self, key, is_sampled(self), &record))
         return (struct smr_weight){0};
-    page_cache_note_use(&self->cache, record.key);
+    page_cache_note_use(&self->common->cache, record.key);
     return smr_weight_of(record.value, record.hash);
 }
 
-/* It ignores damage, which the applier's own lookup will meet. */
-void files_touch(struct base *self, struct smr_lookup lookup)
+/* It ignores damage, which the applier's own lookup will meet. Any thread, while the applier holds
+ * read_lock. */
+void files_prefetch(void *store, const struct smr_lookup *lookups, size_t count)
 {
     struct sorted_record record;
-    if (sorted_table_find(pairs_of(self), lookup.key, &record) == WIRE_OK && lookup.reads &&
-        record.value.size <= BASE_TOUCHED_BYTES_MAX)
-        read_ahead_wait(record.value);
+    for (size_t i = 0; i < count; i++)
+        if (sorted_table_find(pairs_of(store), lookups[i].key, &record) == WIRE_OK &&
+            lookups[i].reads && record.value.size <= COMMON_TOUCHED_BYTES_MAX)
+            read_ahead_wait(record.value);
+}
+
+struct buf *files_image(void *store)
+{
+    struct files *self = store;
+    struct span list;
+    pthread_mutex_lock(&self->common->read_lock);
+    struct buf *image = self->disk.ops->end_reading(
+        self->disk.self, self->disk.ops->begin_reading(self->disk.self, &list));
+    pthread_mutex_unlock(&self->common->read_lock);
+    return image;
 }
 
 static void look_ahead(void *ahead, struct span bytes)
@@ -76,7 +94,7 @@ static void look_ahead(void *ahead, struct span bytes)
 
 /* A client's scan. */
 struct scan {
-    struct base *base;
+    struct files *files;
     smr_base_skip *skip;
     smr_base_visit *visit;
     void *context; /* for both */
@@ -92,95 +110,90 @@ static bool visit_pair(void *context, struct span key, struct span value)
 {
     const struct scan *scan = context;
     if (value.size > 0)
-        page_cache_note_use(&scan->base->cache, value);
+        page_cache_note_use(&scan->files->common->cache, value);
     return scan->visit(scan->context, key, value);
 }
 
 static void scan_newest(struct scan *scan, struct sorted_walk walk)
 {
-    struct files *files = &scan->base->files;
+    struct files *self = scan->files;
     struct read_ahead ahead = {0};
     walk.read_ahead = look_ahead;
     walk.context = &ahead;
-    if (is_sampled(scan->base))
+    if (is_sampled(scan->files))
         sorted_table_trace_seek(
-            pairs_of(scan->base),
-            &(struct sorted_lookup){walk.from, 0, note_use, &scan->base->cache});
-    if (!sorted_scan(files->current, &walk,
+            pairs_of(scan->files),
+            &(struct sorted_lookup){walk.from, 0, note_use, &scan->files->common->cache});
+    if (!sorted_scan(self->current, &walk,
                      &(struct sorted_visitor){scan->skip != NULL ? skip_pair : NULL, visit_pair,
-                                              scan, &files->waste}))
-        files_damaged(scan->base);
+                                              scan, &self->waste}))
+        files_damaged(scan->files);
 }
 
-void files_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
+void files_scan_except(void *store, struct span from, bool after, smr_base_skip *skip,
                        smr_base_visit *visit, void *context)
 {
-    scan_newest(&(struct scan){base, skip, visit, context},
+    scan_newest(&(struct scan){store, skip, visit, context},
                 (struct sorted_walk){.from = from, .after = after});
 }
 
-void files_scan_reverse(void *base, struct span from, bool after, smr_base_skip *skip,
+void files_scan_reverse(void *store, struct span from, bool after, smr_base_skip *skip,
                         smr_base_visit *visit, void *context)
 {
-    scan_newest(&(struct scan){base, skip, visit, context},
+    scan_newest(&(struct scan){store, skip, visit, context},
                 (struct sorted_walk){.from = from, .after = after, .reverse = true});
 }
 
-bool files_scan_expiries(void *base, struct smr_expiry after, smr_expiry_visit *visit,
+bool files_scan_expiries(void *store, struct smr_expiry after, smr_expiry_visit *visit,
                          void *context)
 {
-    struct files *files = &((struct base *)base)->files;
+    struct files *self = store;
     struct read_ahead ahead = {0};
     const struct sorted_walk walk = {.read_ahead = look_ahead, .context = &ahead};
-    if (sorted_has_lost_expiries(files->sorted))
+    if (sorted_has_lost_expiries(self->sorted))
         return false;
-    const enum wire_error error = sorted_scan_expiries(files->current, walk, after, visit, context);
+    const enum wire_error error = sorted_scan_expiries(self->current, walk, after, visit, context);
     if (error == WIRE_DAMAGED)
-        sorted_lose_expiries(files->sorted);
+        sorted_lose_expiries(self->sorted);
     return error == WIRE_OK;
 }
 
 /* --- views: any thread ------------------------------------------------------------------------ */
 
 struct view {
-    struct base *base;
+    struct files *files;
     struct sorted_list *list; /* it is among this list's readers */
     struct buf *image;        /* of the same commit, or NULL */
     uint64_t file_bytes;      /* of the state, when it was opened */
-    unsigned fillings;        /* base->fillings at that time */
+    unsigned fillings;        /* common->fillings at that time */
     struct read_ahead ahead;
 };
 
-/* A commit may be under way. The list in the same transaction as the image tells whether LMDB has it
- * already, so the view need not wait for the disk. */
-void *files_view_open(void *base)
+/* A commit may be under way. The list that was stored with the image tells whether the disk has it
+ * already, so the view need not wait for that commit. The caller holds view_lock. */
+void *files_view_open(void *store)
 {
-    struct base *self = base;
-    struct files *files = &self->files;
+    struct files *self = store;
     struct view *view = wire_alloc(sizeof *view);
-    MDB_txn *txn;
-    *view = (struct view){.base = self,
-                          .file_bytes = atomic_load(&files->file_bytes),
-                          .fillings = atomic_load(&self->fillings),
+    struct span stored;
+    assert(self->is_state); /* invariant 1 */
+    *view = (struct view){.files = self,
+                          .file_bytes = atomic_load(&self->file_bytes),
+                          .fillings = atomic_load(&self->common->fillings),
                           .ahead.is_long = true};
-    pthread_mutex_lock(&self->view_lock);
-    pthread_mutex_lock(&self->read_lock);
-    const int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn);
-    if (code != 0)
-        base_die(self, "cannot read", code);
-    const uint64_t sequence =
-        sorted_list_sequence(base_find(self, txn, self->tables[META], span_text(FILES_NAME)));
+    pthread_mutex_lock(&self->common->read_lock);
+    void *reading = self->disk.ops->begin_reading(self->disk.self, &stored);
+    const uint64_t sequence = sorted_list_sequence(stored);
     const bool is_committed =
-        files->committing != NULL && files->committing->facts.sequence == sequence;
-    view->list = is_committed ? files->committing : files->current;
-    if (view->list->facts.sequence != sequence)
-        base_damaged(self, "it has another list of files than was written");
+        self->committing != NULL && self->committing->facts.sequence == sequence;
+    view->list = is_committed ? self->committing : self->current;
+    if (view->list->facts.sequence != sequence) /* invariant 4 */
+        self->disk.ops->damaged(self->disk.self, "state/data.mdb",
+                                "it has another list of files than was written");
     atomic_fetch_add(&view->list->readers, 1);
-    atomic_store(&files->is_viewed, true);
-    pthread_mutex_unlock(&self->read_lock);
-    view->image = base_read_record(self, txn, "image");
-    mdb_txn_abort(txn);
-    pthread_mutex_unlock(&self->view_lock);
+    atomic_fetch_add(&self->views, 1);
+    pthread_mutex_unlock(&self->common->read_lock);
+    view->image = self->disk.ops->end_reading(self->disk.self, reading);
     return view;
 }
 
@@ -215,8 +228,8 @@ void files_view_scan(void *view, struct span from, bool after, smr_base_visit *v
     walk.after = after;
     if (!sorted_scan(self->list, &walk,
                      &(struct sorted_visitor){.visit = visit, .context = context}))
-        files_damaged(self->base);
-    page_cache_note_misses(&self->base->cache, page_cache_thread_waits() - waits);
+        files_damaged(self->files);
+    page_cache_note_misses(&self->files->common->cache, page_cache_thread_waits() - waits);
 }
 
 enum wire_error files_view_scan_expiries(void *view, struct smr_expiry after,
@@ -230,23 +243,23 @@ enum wire_error files_view_scan_expiries(void *view, struct smr_expiry after,
 bool files_view_is_dear(void *view)
 {
     const struct view *self = view;
-    const uint64_t file_bytes = atomic_load(&self->base->files.file_bytes);
+    const uint64_t file_bytes = atomic_load(&self->files->file_bytes);
     const uint64_t grown = file_bytes > self->file_bytes ? file_bytes - self->file_bytes : 0;
-    return atomic_load(&self->base->full) ||
+    return atomic_load(&self->files->common->full) ||
            (grown >= (uint64_t)WIRE_SPARED_BYTES &&
-            files_free_bytes(self->base) < grown + 2 * STORE_LOW_BYTES);
+            files_free_bytes(self->files) < grown + 2 * STORE_LOW_BYTES);
 }
 
 bool files_view_starves(void *view)
 {
     const struct view *self = view;
-    return atomic_load(&self->base->full) && atomic_load(&self->base->fillings) != self->fillings;
+    return common_starves(self->files->common, self->fillings);
 }
 
 void files_view_close(void *view)
 {
     struct view *self = view;
-    atomic_store(&self->base->files.is_viewed, false);
+    atomic_fetch_sub(&self->files->views, 1);
     atomic_fetch_sub(&self->list->readers, 1);
     buf_unref(&self->image);
     free(self);

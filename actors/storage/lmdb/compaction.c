@@ -11,7 +11,7 @@
 #include "actors/os/disk.h"
 #include "actors/os/random.h"
 #include "actors/storage/lmdb/runs.h"
-#include "actors/storage/log/store.h"
+#include "actors/storage/common/space.h"
 #include "actors/os/thread.h"
 #include "wire/cli/say.h"
 

@@ -538,7 +538,7 @@ static bool is_broken(MDB_env *env)
 /* Ends the file there, and allocates so many bytes behind that. */
 static void shorten(int file, uint64_t size, uint64_t allocated_bytes)
 {
-    uint64_t end = database_fit_map(size + allocated_bytes);
+    uint64_t end = disk_fit_file_limit(size + allocated_bytes);
     if (ftruncate(file, (off_t)size) == 0 && end > size)
         fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)size, (off_t)(end - size));
 }
@@ -613,13 +613,6 @@ bool database_give_back(const char *directory, uint64_t bytes)
         shorten(file, (uint64_t)status.st_size, allocated - bytes - (uint64_t)status.st_size);
     close(file);
     return has_them;
-}
-
-size_t database_fit_map(uint64_t bytes)
-{
-    struct rlimit limit;
-    bool is_limited = getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes;
-    return is_limited ? limit.rlim_cur / FULL_BYTES * FULL_BYTES : bytes;
 }
 
 size_t database_map_bytes(MDB_env *env)

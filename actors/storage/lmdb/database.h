@@ -119,8 +119,6 @@ uint64_t database_reserved(MDB_env *env);
 
 /* LMDB takes the system's page size when it makes a file. */
 size_t database_page_bytes(MDB_env *env);
-/* Returns that size for a map, or less if the process may not write so large a file (ulimit -f). */
-size_t database_fit_map(uint64_t bytes);
 /* Bytes that the file can grow to. */
 size_t database_map_bytes(MDB_env *env);
 /* Bytes up to the end of the last page that was ever in use. */

@@ -12,7 +12,7 @@
  * on are unfinished and do not count. There are no tombstones, which scans would have to skip: a
  * delete removes its key from the tree and from every run.
  *
- * This file only reads. base_runs.c writes runs, and base_merge.c merges them. Thread: any. */
+ * This file only reads. actors/storage/tree/ writes runs and merges them. Thread: any. */
 #ifndef MADKV_ACTORS_RUNS_H
 #define MADKV_ACTORS_RUNS_H
 

@@ -25,22 +25,12 @@
 #ifndef MADKV_ACTORS_STORE_H
 #define MADKV_ACTORS_STORE_H
 
+#include "actors/storage/common/space.h"
 #include "actors/storage/lmdb/lock.h"
 #include "smr/log.h"
 
 /* Address space and sparse file size set aside for the log; its growth past it is WIRE_FULL. */
 #define STORE_MAP_BYTES ((uint64_t)64 << 30)
-/* A commit that would leave less than this free on the file system is refused before it is begun: a
- * file system that fills up in the middle of a write gives errors that look like a broken disk. Of a part of it a
- * checkpoint can be made still, so that slots can be cut; and commits that cut, which make room, may leave no
- * more than an eighth. */
-#define STORE_RESERVE_BYTES ((uint64_t)8 << 20)
-/* Less than this free on the file system, or the last eighth of the map in use: little room is left, and
- * nothing that can wait should be added (smr/log.h). Above the reserve there is room for the batches of all rounds, which
- * may be on their way already, and for what goes on all the same (WIRE_SPARED_BYTES). Half as much again ends it. */
-#define STORE_LOW_BYTES ((uint64_t)20 << 20)
-/* Free bytes that a start gets on a full disk, and that no allocation in advance takes. */
-#define STORE_START_BYTES ((uint64_t)2 << 20)
 /* Of the journal. An eighth of it is mostly written into the tables by one transaction: the flush of a larger one holds
  * the next commits up. The rest is for what comes meanwhile. */
 #define STORE_JOURNAL_BYTES ((size_t)4 << 20)

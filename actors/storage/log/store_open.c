@@ -14,14 +14,14 @@
 #include <unistd.h>
 
 #include "actors/storage/log/convert.h"
-#include "actors/storage/files/folder.h"
+#include "actors/storage/directory/folder.h"
 #include "actors/os/crash.h"
 #include "actors/storage/lmdb/database.h"
 #include "actors/os/disk.h"
 #include "actors/os/random.h"
 #include "actors/storage/lmdb/renew.h"
-#include "actors/storage/log/marks_file.h"
-#include "actors/storage/db/retired.h"
+#include "actors/storage/directory/marks_file.h"
+#include "actors/storage/directory/retired.h"
 #include "actors/storage/log/store_private.h"
 #include "smr/memory/memory_log.h"
 #include "wire/cli/flush.h"
@@ -177,7 +177,7 @@ static enum wire_error open_environment(struct opening *self)
     struct store *store = self->store;
     struct tables *tables = &store->tables;
     char problem[DATABASE_PROBLEM_BYTES];
-    store->map_bytes = database_fit_map(self->config->map_bytes == 0 ? STORE_MAP_BYTES : self->config->map_bytes);
+    store->map_bytes = disk_fit_file_limit(self->config->map_bytes == 0 ? STORE_MAP_BYTES : self->config->map_bytes);
     int code = mdb_env_create(&tables->env);
     if (code == 0)
         code = mdb_env_set_mapsize(tables->env, store->map_bytes);

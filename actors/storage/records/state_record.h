@@ -12,6 +12,8 @@
 
 #include "wire/base/span.h"
 
+#define EXPIRY_NAME "expiries" /* of the table with the expiry index, whose records differ */
+
 struct state_record {
     struct span value; /* points into the record's bytes */
     uint64_t hash;     /* as of smr_pair_hash */

@@ -14,6 +14,7 @@ enum sorted_need {
     SORTED_CHECKPOINT, /* also the reserve, but not what deletes and merges need to go on */
     SORTED_DELETES,    /* for a checkpoint that leaves fewer bytes: also the deletes' part */
     SORTED_MERGE,      /* all of it, since only merges give space back */
+    SORTED_ADMISSION,  /* for new writes of clients: what merges leave; only files/ asks for it */
 };
 
 struct sorted_disk_ops {

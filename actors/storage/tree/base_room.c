@@ -3,8 +3,8 @@
 #include <stdatomic.h>
 
 #include "actors/os/disk.h"
+#include "actors/storage/common/space.h"
 #include "actors/storage/lmdb/database.h"
-#include "actors/storage/log/store.h"
 
 enum {
     CHANGE_BYTES_MIN = 1536,         /* that a machine counts for a change */
@@ -73,20 +73,13 @@ void base_room_note_pages(struct base_room *self, uint64_t pages)
     self->touched += pages * self->page_bytes;
 }
 
-/* The logs take no writes where little is left. */
-uint64_t base_room_left_to_logs(const struct base_room *self)
-{
-    uint64_t spare = self->log_spare == NULL ? 0 : atomic_load(self->log_spare);
-    return 2 * STORE_LOW_BYTES - smaller(spare, STORE_LOW_BYTES);
-}
-
 /* What is free in the file counts half: a large value needs pages that lie side by side. Only checkpoints let the log be
  * cut, and give back what was deleted. So they may take the reserve, which base_room_need keeps free for them. */
 uint64_t base_room_left(const struct base_room *self, MDB_env *env)
 {
     uint64_t room = base_room_free(self);
     room += database_reserved(env);
-    uint64_t reserve = self->ascending && self->added > 0 ? base_room_left_to_logs(self) : LAST_BYTES;
+    uint64_t reserve = self->ascending && self->added > 0 ? space_left_to_logs(self->log_spare) : LAST_BYTES;
     if (room >= LAST_BYTES)
         room += self->usable / 2;
     return room - smaller(room, reserve);

@@ -38,9 +38,6 @@ struct base_room {
 /* Bytes on the file system that the file may take. */
 uint64_t base_room_free(const struct base_room *self);
 
-/* Bytes of the disk that work which can wait, as a snapshot can, leaves to the logs on it. Any thread. */
-uint64_t base_room_left_to_logs(const struct base_room *self);
-
 /* Transaction number `id` begins, in a file with so many unused bytes (database_unused), and will
  * change a table with such a tree (database_tree). viewed: an older state is being read, and the
  * pages freed since cannot be used. */

@@ -19,8 +19,6 @@
 #include "actors/storage/records/read_ahead.h"
 #include "smr/base.h"
 
-#define EXPIRY_NAME "expiries" /* of the table */
-
 enum {
     EXPIRY_RUNS_MAX = 48,
     EXPIRY_KEY_BYTES = 8,    /* of a key in the table */

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "actors/os/crash.h"
-#include "actors/storage/base_private.h"
+#include "actors/storage/tree/tree_private.h"
 
 enum {
     BLOCK_BYTES = 1984, /* two blocks fill a page */
@@ -22,23 +22,23 @@ enum {
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-static void put_block(struct base *self, uint32_t run, uint32_t block, struct wire_writer *bytes)
+static void put_block(struct tree *self, uint32_t run, uint32_t block, struct wire_writer *bytes)
 {
     uint8_t room[EXPIRY_KEY_BYTES];
     struct span key = expiry_block_key(run, block, room);
     struct span value = wire_writer_span(bytes);
     base_room_note_change(&self->room, key, value, 0);
-    base_put_record(self, EXPIRIES, key, value, BASE_MAYBE_LAST);
+    state_db_put(self->db, EXPIRIES, key, value, STATE_DB_MAYBE_LAST);
     wire_writer_clear(bytes);
 }
 
-static void delete_block(struct base *self, uint32_t run, uint32_t block)
+static void delete_block(struct tree *self, uint32_t run, uint32_t block)
 {
     uint8_t room[EXPIRY_KEY_BYTES];
-    base_delete_record(self, EXPIRIES, expiry_block_key(run, block, room));
+    state_db_delete(self->db, EXPIRIES, expiry_block_key(run, block, room));
 }
 
-static void put_list(struct base *self, const struct expiry_list *list)
+static void put_list(struct tree *self, const struct expiry_list *list)
 {
     struct wire_writer bytes = {0};
     expiry_list_encode(list, &bytes);
@@ -56,7 +56,7 @@ static struct expiry_run *push_run(struct expiry_list *list, uint32_t sources)
     return &list->runs[list->count++];
 }
 
-static void append(struct base *self, struct expiry_run *run, struct wire_writer *block,
+static void append(struct tree *self, struct expiry_run *run, struct wire_writer *block,
                    struct smr_expiry entry)
 {
     if (block->size + EXPIRY_ENTRY_BYTES + entry.key.size > BLOCK_BYTES)
@@ -64,7 +64,7 @@ static void append(struct base *self, struct expiry_run *run, struct wire_writer
     expiry_entry_encode(entry, block);
 }
 
-static void end_block(struct base *self, struct expiry_run *run, struct wire_writer *block)
+static void end_block(struct tree *self, struct expiry_run *run, struct wire_writer *block)
 {
     if (block->size > 0)
         put_block(self, run->number, run->end++, block);
@@ -72,7 +72,7 @@ static void end_block(struct base *self, struct expiry_run *run, struct wire_wri
 }
 
 /* It leaves out the keys that the index does not cover yet. */
-static void add_run(struct base *self, struct expiry_list *list, struct smr_expiry_change *changes,
+static void add_run(struct tree *self, struct expiry_list *list, struct smr_expiry_change *changes,
                     size_t count)
 {
     struct wire_writer block = {0};
@@ -117,10 +117,10 @@ static void end_merge(struct expiry_list *list, struct expiry_run *target)
 }
 
 /* Moves the first entries of the sources to the end of the target. That changes nothing for readers. */
-static int merge_some(struct base *self, MDB_txn *reader, struct expiry_list *list,
+static int merge_some(struct tree *self, MDB_txn *reader, struct expiry_list *list,
                       struct expiry_run *target)
 {
-    struct expiry_cursor cursor = {.txn = reader, .table = self->tables[EXPIRIES]};
+    struct expiry_cursor cursor = {.txn = reader, .table = self->db->tables[EXPIRIES]};
     struct expiry_run *sources = target - target->sources;
     struct wire_writer block = {0};
     struct smr_expiry entry = {0};
@@ -146,7 +146,7 @@ static int merge_some(struct base *self, MDB_txn *reader, struct expiry_list *li
 /* --- building --------------------------------------------------------------------------------- */
 
 /* Extends the index over the next pairs. */
-static int build_some(struct base *self, MDB_txn *reader, struct expiry_list *list)
+static int build_some(struct tree *self, MDB_txn *reader, struct expiry_list *list)
 {
     struct runs_cursor cursor;
     size_t pairs_max = self->merge.step_bytes / PAIR_BYTES;
@@ -157,7 +157,7 @@ static int build_some(struct base *self, MDB_txn *reader, struct expiry_list *li
     for (uint64_t bytes = 0; code == 0 && bytes + PAIR_BYTES <= self->merge.step_bytes;) {
         struct span key = cursor.heap[0].key;
         struct smr_weight weight =
-            base_weigh_record(self, key, database_span(cursor.heap[0].record));
+            state_db_weigh_record(self->db, key, database_span(cursor.heap[0].record));
         entries[count].entry =
             (struct smr_expiry){self->expiry.time_of(smr_weight_head(&weight)), key};
         count += entries[count].entry.time_ms != 0;
@@ -175,37 +175,38 @@ static int build_some(struct base *self, MDB_txn *reader, struct expiry_list *li
 
 /* --- between checkpoints ---------------------------------------------------------------------- */
 
-static void write_step(struct base *self, struct expiry_list *list, struct expiry_run *target)
+static void write_step(struct tree *self, struct expiry_list *list, struct expiry_run *target)
 {
     MDB_txn *reader;
-    if (self->code != 0 || (self->code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &reader)) != 0)
+    if (self->db->code != 0 ||
+        (self->db->code = mdb_txn_begin(self->db->env, NULL, MDB_RDONLY, &reader)) != 0)
         return;
     int code =
         target != NULL ? merge_some(self, reader, list, target) : build_some(self, reader, list);
     mdb_txn_abort(reader);
     if (code == MDB_CORRUPTED && target != NULL)
-        base_lose_expiries(self, NULL);
+        tree_lose_expiries(self, NULL);
     else if (code != 0 && code != MDB_NOTFOUND)
-        self->code = code;
+        self->db->code = code;
     put_list(self, list);
-    size_t kept_bytes = atomic_load(&self->kept_bytes) + STORE_RESERVE_BYTES;
-    if (self->code == 0 && !base_room_suffices(&self->room, self->env, kept_bytes))
-        self->code = ENOSPC;
+    size_t kept_bytes = atomic_load(&self->common->kept_bytes) + STORE_RESERVE_BYTES;
+    if (self->db->code == 0 && !base_room_suffices(&self->room, self->db->env, kept_bytes))
+        self->db->code = ENOSPC;
 }
 
-static bool has_space(const struct base *self)
+static bool has_space(const struct tree *self)
 {
-    return !atomic_load(&self->full) && !base_is_short(self);
+    return !atomic_load(&self->common->full) && !tree_is_short(self);
 }
 
 /* Freeing the pages of a broken tree could free those of pairs, so only records may be damaged. */
-static int check_tree(const struct base *self)
+static int check_tree(const struct tree *self)
 {
     MDB_cursor *cursor;
     MDB_val key;
     uint8_t last[EXPIRY_KEY_BYTES];
     uint64_t count = 0;
-    int code = mdb_cursor_open(self->writer, self->tables[EXPIRIES], &cursor);
+    int code = mdb_cursor_open(self->db->writer, self->db->tables[EXPIRIES], &cursor);
     if (code != 0)
         return code;
     while ((code = mdb_cursor_get(cursor, &key, NULL, MDB_NEXT)) == 0 &&
@@ -213,30 +214,30 @@ static int check_tree(const struct base *self)
            (count++ == 0 || memcmp(last, key.mv_data, sizeof last) < 0))
         memcpy(last, key.mv_data, sizeof last);
     mdb_cursor_close(cursor);
-    return code == MDB_NOTFOUND && count == base_count(self, self->tables[EXPIRIES])
+    return code == MDB_NOTFOUND && count == state_db_count(self->db, self->db->tables[EXPIRIES])
                ? 0
                : MDB_CORRUPTED;
 }
 
-static void begin_anew(struct base *self)
+static void begin_anew(struct tree *self)
 {
-    if (self->code == 0)
-        self->code = check_tree(self);
-    base_empty_table(self, EXPIRIES);
+    if (self->db->code == 0)
+        self->db->code = check_tree(self);
+    state_db_empty_table(self->db, EXPIRIES);
     if (has_space(self))
         put_list(self, &(struct expiry_list){0});
 }
 
-void base_lose_expiries(void *base, uint64_t (*time_of)(struct span head))
+void tree_lose_expiries(void *tree, uint64_t (*time_of)(struct span head))
 {
-    struct base *self = base;
+    struct tree *self = tree;
     if (time_of != NULL)
         self->expiry.time_of = time_of;
     if (!atomic_exchange(&self->expiry.is_lost, true))
-        base_say_index_is_damaged(self);
+        state_db_say_index_is_damaged(self->db);
 }
 
-bool base_expiry_step(struct base *self)
+bool tree_expiry_step(struct tree *self)
 {
     struct expiry_list list = self->expiry.list;
     struct expiry_run *target = plan_merge(&list);
@@ -246,30 +247,30 @@ bool base_expiry_step(struct base *self)
                                         : atomic_load(&self->expiry.bytes) > 0;
     if (!is_due && !is_lost)
         return false;
-    base_begin_writing(self, false);
+    tree_begin_writing(self, false);
     if (is_lost)
         begin_anew(self);
     else if (self->expiry.has_list)
         write_step(self, &list, target);
     else
-        base_empty_table(self, EXPIRIES);
-    bool is_done = !base_end_transaction(self);
+        state_db_empty_table(self->db, EXPIRIES);
+    bool is_done = !state_db_end(self->db);
     if (is_lost && is_done)
         atomic_store(&self->expiry.is_lost, false);
     crash_at(CRASH_MERGE_STEP);
     atomic_store(&self->unused, self->room.unused);
-    base_measure(self);
+    tree_measure(self);
     return is_done;
 }
 
-void base_expiry_measure(struct base *self, MDB_txn *txn)
+void tree_expiry_measure(struct tree *self, MDB_txn *txn)
 {
-    MDB_dbi table = self->tables[EXPIRIES];
+    MDB_dbi table = self->db->tables[EXPIRIES];
     int code = expiry_list_load(&self->expiry.list, txn, table);
     if (code == MDB_CORRUPTED)
-        base_lose_expiries(self, NULL);
+        tree_lose_expiries(self, NULL);
     else if (code != 0 && code != MDB_NOTFOUND)
-        base_die(self, "cannot read", code);
+        state_db_die(self->db, "cannot read", code);
     self->expiry.has_list = code == 0;
     atomic_store(&self->expiry.bytes, table == 0 ? 0 : database_table_bytes(txn, table));
 }
@@ -278,35 +279,36 @@ void base_expiry_measure(struct base *self, MDB_txn *txn)
 
 /* Checkpoints that follow each other closely leave no time for steps, so each takes its share. The
  * two more steps let a build go on, too. */
-static void keep_pace(struct base *self, const struct smr_expiry_changes *changes)
+static void keep_pace(struct tree *self, const struct smr_expiry_changes *changes)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < changes->count; i++)
         bytes += EXPIRY_ENTRY_BYTES + changes->entries[i].entry.key.size;
     uint64_t steps = 2 + MERGES_AN_ENTRY * bytes / (self->merge.step_bytes / 2);
-    while (steps-- > 0 && base_expiry_step(self))
+    while (steps-- > 0 && tree_expiry_step(self))
         continue;
 }
 
-void base_announce_expiries(void *base, const struct smr_expiry_changes *changes)
+void tree_announce_expiries(void *tree, const struct smr_expiry_changes *changes)
 {
-    struct base *self = base;
+    struct tree *self = tree;
     self->expiry.time_of = changes->time_of;
     keep_pace(self, changes);
     bool begins =
         (changes->count > 0 || !changes->had_none) && atomic_load(&self->expiry.bytes) == 0;
-    if ((self->expiry.has_list || begins) && base_has_format(self, WIRE_RECORD_FORMAT_EXPIRIES) &&
+    if ((self->expiry.has_list || begins) &&
+        common_has_format(self->common, WIRE_RECORD_FORMAT_EXPIRIES) &&
         self->expiry.list.count < EXPIRY_RUNS_MAX && has_space(self) &&
         !atomic_load(&self->expiry.is_lost))
         self->expiry.changes = changes;
 }
 
-void base_expiry_write(struct base *self)
+void tree_expiry_write(struct tree *self)
 {
     const struct smr_expiry_changes *changes = self->expiry.changes;
     struct expiry_list list = self->expiry.list;
     self->expiry.changes = NULL;
-    if (changes == NULL && self->tables[EXPIRIES] != 0)
+    if (changes == NULL && self->db->tables[EXPIRIES] != 0)
         delete_block(self, 0, 0);
     if (changes == NULL || (changes->count == 0 && self->expiry.has_list))
         return;

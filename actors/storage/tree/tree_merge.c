@@ -11,7 +11,7 @@
 #include <errno.h>
 
 #include "actors/os/crash.h"
-#include "actors/storage/base_private.h"
+#include "actors/storage/tree/tree_private.h"
 #include "actors/storage/tree/page_meter.h"
 #include "wire/base/hash.h"
 
@@ -32,7 +32,7 @@ static uint64_t smaller(uint64_t one, uint64_t other)
 
 /* --- one key ---------------------------------------------------------------------------------- */
 
-uint64_t base_runs_with(const struct base *self, struct span key)
+uint64_t tree_runs_with(const struct tree *self, struct span key)
 {
     uint64_t alive = 0;
     if (runs_count(&self->runs) == 0 || key.size > RUNS_KEY_BYTES_MAX)
@@ -44,7 +44,7 @@ uint64_t base_runs_with(const struct base *self, struct span key)
 
 /* It verifies a pair: a damaged key would else vanish with the pair that it seems to be. A run's
  * list of keys may be damaged. */
-static int remove_copy(struct base *self, MDB_cursor *cursor, struct span stored_key)
+static int remove_copy(struct tree *self, MDB_cursor *cursor, struct span stored_key)
 {
     MDB_val key = database_val(stored_key);
     MDB_val record;
@@ -52,25 +52,25 @@ static int remove_copy(struct base *self, MDB_cursor *cursor, struct span stored
     if (code != 0)
         return code;
     if (stored_key.size > RUNS_NUMBER_BYTES)
-        base_open_record(self, runs_hashed_key(stored_key), database_span(record));
-    return base_delete_from_runs(self, cursor, stored_key);
+        state_db_open_record(self->db, runs_hashed_key(stored_key), database_span(record));
+    return state_db_delete_from_runs(self->db, cursor, stored_key);
 }
 
-unsigned base_remove_from_runs(struct base *self, struct span key)
+unsigned tree_remove_from_runs(struct tree *self, struct span key)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
     MDB_cursor *cursor;
     unsigned copies = 0;
-    uint64_t candidates = self->code == 0 ? base_runs_with(self, key) : 0;
+    uint64_t candidates = self->db->code == 0 ? tree_runs_with(self, key) : 0;
     if (candidates == 0 ||
-        (self->code = mdb_cursor_open(self->writer, self->tables[RUNS], &cursor)) != 0)
+        (self->db->code = mdb_cursor_open(self->db->writer, self->db->tables[RUNS], &cursor)) != 0)
         return 0;
-    for (uint32_t run = self->runs.first; run < self->runs.end && self->code == 0; run++) {
+    for (uint32_t run = self->runs.first; run < self->runs.end && self->db->code == 0; run++) {
         if ((candidates & runs_bit(run)) == 0)
             continue;
         int code = remove_copy(self, cursor, runs_key(run, key, room));
         copies += code == 0;
-        self->code = code == MDB_NOTFOUND ? 0 : code;
+        self->db->code = code == MDB_NOTFOUND ? 0 : code;
     }
     mdb_cursor_close(cursor);
     return copies;
@@ -78,25 +78,25 @@ unsigned base_remove_from_runs(struct base *self, struct span key)
 
 /* Returns the number of the key's copies in the runs. record: the newest of them; it must not point
  * into the transaction that writes. */
-static unsigned move(struct base *self, struct span key, struct span record)
+static unsigned move(struct tree *self, struct span key, struct span record)
 {
-    struct span value = base_open_record(self, key, record);
-    base_put_record(self, self->current, key, value, BASE_ANYWHERE);
-    unsigned copies = base_remove_from_runs(self, key);
-    if (self->code == 0 && copies == 0)
-        base_damaged(self, "its index does not lead to a record of a run");
+    struct span value = state_db_open_record(self->db, key, record);
+    state_db_put(self->db, self->current, key, value, STATE_DB_ANYWHERE);
+    unsigned copies = tree_remove_from_runs(self, key);
+    if (self->db->code == 0 && copies == 0)
+        state_db_damaged(self->db, "its index does not lead to a record of a run");
     atomic_fetch_add(&self->merge.moved_bytes, key.size + value.size);
     return copies;
 }
 
-unsigned base_move_to_tree(struct base *self, struct span key)
+unsigned tree_move_to_tree(struct tree *self, struct span key)
 {
     MDB_val record;
     struct runs above = self->runs;
     above.tree = 0;
-    int code = runs_get(&above, self->writer, base_runs_with(self, key), key, &record);
+    int code = runs_get(&above, self->db->writer, tree_runs_with(self, key), key, &record);
     if (code != 0) {
-        self->code = code == MDB_NOTFOUND ? 0 : code;
+        self->db->code = code == MDB_NOTFOUND ? 0 : code;
         return 0;
     }
     struct buf *copy = buf_copy(database_span(record));
@@ -108,17 +108,17 @@ unsigned base_move_to_tree(struct base *self, struct span key)
 /* --- one step --------------------------------------------------------------------------------- */
 
 /* Moves the keys behind the merge's position until that has cost about so many bytes. */
-static void move_some(struct base *self, MDB_txn *reader, uint64_t bytes_max)
+static void move_some(struct tree *self, MDB_txn *reader, uint64_t bytes_max)
 {
-    struct base_merge *merge = &self->merge;
+    struct tree_merge *merge = &self->merge;
     struct runs_cursor cursor;
     struct page_meter meter;
     struct runs above = self->runs;
     above.tree = 0;
-    self->code = page_meter_open(&meter, reader, self->runs.tree);
+    self->db->code = page_meter_open(&meter, reader, self->runs.tree);
     int code =
         runs_cursor_open(&cursor, &above, reader, span_of(merge->key, merge->key_size), true);
-    for (uint64_t bytes = 0; code == 0 && self->code == 0 && bytes < bytes_max;) {
+    for (uint64_t bytes = 0; code == 0 && self->db->code == 0 && bytes < bytes_max;) {
         struct span key = cursor.heap[0].key;
         struct span record = database_span(cursor.heap[0].record);
         bytes += (move(self, key, record) + 1) * (key.size + record.size);
@@ -131,13 +131,13 @@ static void move_some(struct base *self, MDB_txn *reader, uint64_t bytes_max)
     if (code == MDB_NOTFOUND)
         merge->key_size = 0;
     int metered = page_meter_close(&meter);
-    if (self->code == 0)
-        self->code = code == MDB_NOTFOUND || code == 0 ? metered : code;
+    if (self->db->code == 0)
+        self->db->code = code == MDB_NOTFOUND || code == 0 ? metered : code;
 }
 
 /* Returns MDB_NOTFOUND unless the oldest run was empty. Only its list of keys is left then, and the
  * next run's list follows. */
-static int drop_if_empty(struct base *self, MDB_cursor *cursor, uint32_t run)
+static int drop_if_empty(struct tree *self, MDB_cursor *cursor, uint32_t run)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
     MDB_val key;
@@ -157,47 +157,48 @@ static int drop_if_empty(struct base *self, MDB_cursor *cursor, uint32_t run)
     return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
 }
 
-static void drop_empty_runs(struct base *self)
+static void drop_empty_runs(struct tree *self)
 {
     MDB_cursor *cursor;
-    if (self->code != 0 ||
-        (self->code = mdb_cursor_open(self->writer, self->tables[RUNS], &cursor)) != 0)
+    if (self->db->code != 0 ||
+        (self->db->code = mdb_cursor_open(self->db->writer, self->db->tables[RUNS], &cursor)) != 0)
         return;
     int code = 0;
     for (uint32_t run = self->runs.first; code == 0 && run < self->runs.end; run++)
         code = drop_if_empty(self, cursor, run);
     mdb_cursor_close(cursor);
-    self->code = code == MDB_NOTFOUND ? 0 : code;
+    self->db->code = code == MDB_NOTFOUND ? 0 : code;
 }
 
 /* A step is smaller where space is short. New keys split pages, so a merge may take more than it
  * frees, and must leave the next checkpoint and the logs their space. */
-static void write_step(struct base *self)
+static void write_step(struct tree *self)
 {
     MDB_txn *reader;
-    uint64_t left = base_room_left(&self->room, self->env);
-    uint64_t kept = atomic_load(&self->kept_bytes) + STORE_RESERVE_BYTES;
+    uint64_t left = base_room_left(&self->room, self->db->env);
+    uint64_t kept = atomic_load(&self->common->kept_bytes) + STORE_RESERVE_BYTES;
     uint64_t bytes_max = (left - smaller(left, kept)) / 4;
-    if (self->code == 0 && bytes_max < STEP_BYTES_MIN)
-        self->code = ENOSPC;
-    if (self->code != 0 || (self->code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &reader)) != 0)
+    if (self->db->code == 0 && bytes_max < STEP_BYTES_MIN)
+        self->db->code = ENOSPC;
+    if (self->db->code != 0 ||
+        (self->db->code = mdb_txn_begin(self->db->env, NULL, MDB_RDONLY, &reader)) != 0)
         return;
     move_some(self, reader, smaller(bytes_max, self->merge.step_bytes));
     mdb_txn_abort(reader);
     drop_empty_runs(self);
 }
 
-bool base_merge_step(struct base *self)
+bool tree_merge_step(struct tree *self)
 {
-    struct base_merge *merge = &self->merge;
+    struct tree_merge *merge = &self->merge;
     uint64_t before = atomic_load(&self->run_bytes);
-    base_begin_writing(self, false);
-    base_drop_unfinished(self);
+    tree_begin_writing(self, false);
+    tree_drop_unfinished(self);
     write_step(self);
-    bool is_done = !base_end_transaction(self);
+    bool is_done = !state_db_end(self->db);
     crash_at(CRASH_MERGE_STEP);
     atomic_store(&self->unused, self->room.unused);
-    base_measure(self);
+    tree_measure(self);
     uint64_t after = atomic_load(&self->run_bytes);
     uint64_t debt = runs_count(&self->runs) == 0 ? 0 : atomic_load(&merge->debt);
     atomic_store(&merge->debt, debt - smaller(debt, before - smaller(before, after)));
@@ -209,19 +210,19 @@ bool base_merge_step(struct base *self)
 /* Returns by how many bytes the runs are too large for the tree or for the disk. Each replica on a
  * disk takes a share of what is still free, so together they never fill it. While a view is open a
  * merge frees nothing. */
-static uint64_t excess_of(const struct base *self)
+static uint64_t excess_of(const struct tree *self)
 {
     uint64_t run_bytes = atomic_load(&self->run_bytes);
     uint64_t free_bytes = base_room_free(&self->room);
     uint64_t for_disk = (free_bytes - smaller(free_bytes, 2 * STORE_LOW_BYTES)) / DISK_SHARE +
                         atomic_load(&self->unused);
     uint64_t allowed = smaller((atomic_load(&self->tree) - run_bytes) / 2, for_disk);
-    return atomic_load(&self->viewed) ? 0 : run_bytes - smaller(run_bytes, allowed);
+    return atomic_load(&self->db->viewed) ? 0 : run_bytes - smaller(run_bytes, allowed);
 }
 
 /* The oldest run must be empty before the others have taken all places. Of an excess, a checkpoint
  * pays only in proportion to its own size, and the background does the rest. */
-void base_merge_note_run(struct base *self, uint64_t bytes)
+void tree_merge_note_run(struct tree *self, uint64_t bytes)
 {
     uint32_t count = runs_count(&self->runs);
     uint32_t places = count < RUNS_WANTED_MAX ? RUNS_WANTED_MAX - count : 1;
@@ -230,17 +231,17 @@ void base_merge_note_run(struct base *self, uint64_t bytes)
     atomic_store(&self->merge.debt, for_count > for_size ? for_count : for_size);
 }
 
-void base_merge_pay_debt(struct base *self)
+void tree_merge_pay_debt(struct tree *self)
 {
     while (runs_count(&self->runs) > 0 &&
            (atomic_load(&self->merge.debt) > 0 || runs_count(&self->runs) >= RUNS_WANTED_MAX) &&
-           base_merge_step(self))
+           tree_merge_step(self))
         continue;
 }
 
 /* Each run costs every scan a seek, and a delete may cost a page in each. Once that has taken as
  * long as a merge of all runs will, the runs that are there are merged. */
-bool base_merge_is_due(struct base *self)
+bool tree_merge_is_due(struct tree *self)
 {
     if (runs_count(&self->runs) == 0)
         return false;
@@ -252,10 +253,10 @@ bool base_merge_is_due(struct base *self)
         self->merge.until = self->runs.end;
     }
     return atomic_load(&self->merge.debt) > 0 || excess_of(self) > 0 ||
-           (self->runs.first < self->merge.until && !atomic_load(&self->viewed));
+           (self->runs.first < self->merge.until && !atomic_load(&self->db->viewed));
 }
 
-void base_merge_note_copies(struct base *self, unsigned copies)
+void tree_merge_note_copies(struct tree *self, unsigned copies)
 {
     atomic_fetch_add(&self->run_seeks, copies * self->room.page_bytes / BYTES_A_SEEK);
 }

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "actors/os/crash.h"
-#include "actors/storage/base_private.h"
+#include "actors/storage/tree/tree_private.h"
 #include "actors/storage/tree/page_meter.h"
 #include "wire/base/hash.h"
 
@@ -29,7 +29,7 @@ struct change {
     bool is_for_run;
 };
 
-static struct change *changes_of(const struct base *self, size_t *count)
+static struct change *changes_of(const struct tree *self, size_t *count)
 {
     *count = self->run.changes.size / sizeof(struct change);
     return (struct change *)(void *)self->run.changes.data;
@@ -37,14 +37,15 @@ static struct change *changes_of(const struct base *self, size_t *count)
 
 /* --- collecting ------------------------------------------------------------------------------- */
 
-void base_announce(void *base, uint64_t pairs)
+void tree_announce(void *tree, uint64_t pairs, uint64_t bytes)
 {
-    struct base *self = base;
-    self->run.is_open = base_has_format(self, WIRE_RECORD_FORMAT_RUNS);
+    struct tree *self = tree;
+    (void)bytes;
+    self->run.is_open = common_has_format(self->common, WIRE_RECORD_FORMAT_RUNS);
     self->run.pairs = pairs;
 }
 
-void base_collect(struct base *self, struct span key, struct span value)
+void tree_collect(struct tree *self, struct span key, struct span value)
 {
     struct change change = {.key = key, .value = value, .page_bytes = self->room.page_bytes};
     wire_write_raw(&self->run.changes, span_of(&change, sizeof change));
@@ -66,21 +67,21 @@ static uint64_t cost_in_tree(struct page_meter *meter, struct change *block, siz
     for (size_t i = 0; i < count; i++) {
         block[i].page_bytes = page_meter_advance(meter, block[i].key);
         pages += block[i].page_bytes;
-        own += smr_base_can_append(block[i].key, block[i].value) ? bytes_of(&block[i]) : 0;
+        own += tree_can_append(block[i].key, block[i].value) ? bytes_of(&block[i]) : 0;
         if (pages > 2 * (own + (i + 1) * RECORD_BYTES) + SLACK_PAGES * meter->page_bytes)
             return UINT64_MAX;
     }
     return pages > own ? pages : own;
 }
 
-static void plan(struct base *self, struct change *changes, size_t count)
+static void plan(struct tree *self, struct change *changes, size_t count)
 {
     struct page_meter meter;
     uint64_t budget = DENSE_STEPS * self->merge.step_bytes;
     size_t places = count >= CHANGES_MIN && runs_count(&self->runs) < RUNS_MAX ? CHANGES_MAX : 0;
     for (size_t i = 0; i < count; i++)
         budget += bytes_of(&changes[i]);
-    int code = page_meter_open(&meter, self->writer, self->runs.tree);
+    int code = page_meter_open(&meter, self->db->writer, self->runs.tree);
     for (size_t first = 0; code == 0 && first < count; first += BLOCK_CHANGES) {
         size_t end = count - first < BLOCK_CHANGES ? count : first + BLOCK_CHANGES;
         uint64_t cost = cost_in_tree(&meter, changes + first, end - first);
@@ -89,88 +90,89 @@ static void plan(struct base *self, struct change *changes, size_t count)
             continue;
         }
         for (struct change *change = changes + first; change < changes + end; change++) {
-            change->is_for_run = places > 0 && smr_base_can_append(change->key, change->value);
+            change->is_for_run = places > 0 && tree_can_append(change->key, change->value);
             change->page_bytes = self->room.page_bytes;
             places -= change->is_for_run;
         }
     }
-    self->code = page_meter_close(&meter);
+    self->db->code = page_meter_close(&meter);
 }
 
 /* --- preparing -------------------------------------------------------------------------------- */
 
 /* A crash or a full disk may have left a part of a run. */
-static int delete_unfinished(struct base *self)
+static int delete_unfinished(struct tree *self)
 {
     MDB_cursor *cursor;
     MDB_val key;
     MDB_val record;
-    int code = mdb_cursor_open(self->writer, self->tables[RUNS], &cursor);
+    int code = mdb_cursor_open(self->db->writer, self->db->tables[RUNS], &cursor);
     if (code != 0)
         return code;
     while (code == 0 && (code = mdb_cursor_get(cursor, &key, &record, MDB_LAST)) == 0 &&
            runs_number_of(database_span(key)) >= self->runs.end)
-        code = base_delete_from_runs(self, cursor, database_span(key));
+        code = state_db_delete_from_runs(self->db, cursor, database_span(key));
     mdb_cursor_close(cursor);
     return code == MDB_NOTFOUND ? 0 : code;
 }
 
 /* In a transaction of its own, so that a checkpoint on a full disk can use those pages. */
-void base_drop_unfinished(struct base *self)
+void tree_drop_unfinished(struct tree *self)
 {
-    if (self->code != 0 || self->tables[RUNS] == 0)
+    if (self->db->code != 0 || self->db->tables[RUNS] == 0)
         return;
-    uint64_t before = base_count(self, self->tables[RUNS]);
-    self->code = delete_unfinished(self);
-    if (self->code == 0 && base_count(self, self->tables[RUNS]) < before)
-        base_commit_part(self);
+    uint64_t before = state_db_count(self->db, self->db->tables[RUNS]);
+    self->db->code = delete_unfinished(self);
+    if (self->db->code == 0 && state_db_count(self->db, self->db->tables[RUNS]) < before)
+        tree_commit_part(self);
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static void put_in_run(struct base *self, struct span key, struct span value, enum base_place place)
+static void put_in_run(struct tree *self, struct span key, struct span value,
+                       enum state_db_place place)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
-    base_put_record(self, RUNS, runs_key(self->runs.end, key, room), value, place);
+    state_db_put(self->db, RUNS, runs_key(self->runs.end, key, room), value, place);
 }
 
-static void end_part(struct base *self)
+static void end_part(struct tree *self)
 {
-    if (self->code == 0 && !base_room_suffices(&self->room, self->env, 0))
-        self->code = ENOSPC;
-    base_commit_part(self);
+    if (self->db->code == 0 && !base_room_suffices(&self->room, self->db->env, 0))
+        self->db->code = ENOSPC;
+    tree_commit_part(self);
     crash_at(CRASH_CHECKPOINT_PART);
 }
 
-static void append(struct base *self, const struct change *change, struct wire_writer *hashes)
+static void append(struct tree *self, const struct change *change, struct wire_writer *hashes)
 {
     uint8_t hash[sizeof(uint64_t)];
     if (hashes->size == 0)
         run_filter_clear(self->filter, self->runs.end);
-    base_make_tables(self, RUNS);
+    tree_make_tables(self, RUNS);
     wire_put_u64(hash, wire_hash(change->key));
     wire_write_raw(hashes, span_of(hash, sizeof hash));
     run_filter_add(self->filter, self->runs.end, wire_get_u64(hash));
     base_room_note_change(&self->room, change->key, change->value, 0);
-    put_in_run(self, change->key, change->value, BASE_LAST);
+    put_in_run(self, change->key, change->value, STATE_DB_LAST);
     if (self->room.added >= 2 * (uint64_t)PART_BYTES) /* it counts each byte twice */
         end_part(self);
 }
 
 /* A change of the tree deletes its key from each run, which may cost a page in each. Beyond the
  * budget for that, the key's present value moves to the tree first. */
-static void clear_runs(struct base *self, const struct change *changes, size_t count)
+static void clear_runs(struct tree *self, const struct change *changes, size_t count)
 {
     uint64_t left = self->merge.step_bytes / self->room.page_bytes;
-    for (size_t i = 0; i < count && self->code == 0; i++) {
-        uint64_t runs = changes[i].is_for_run ? 0 : base_runs_with(self, changes[i].key);
+    for (size_t i = 0; i < count && self->db->code == 0; i++) {
+        uint64_t runs = changes[i].is_for_run ? 0 : tree_runs_with(self, changes[i].key);
         uint64_t copies = (uint64_t)__builtin_popcountll(runs);
         if (copies <= left) {
             left -= copies;
             continue;
         }
-        copies = base_move_to_tree(self, changes[i].key);
-        base_merge_note_copies(self, (unsigned)copies);
+        copies = tree_move_to_tree(self, changes[i].key);
+        tree_merge_note_copies(self, (unsigned)copies);
         base_room_note_pages(&self->room, copies + (copies > 0));
         if (self->room.touched >= self->merge.step_bytes)
             end_part(self);
@@ -179,7 +181,7 @@ static void clear_runs(struct base *self, const struct change *changes, size_t c
         end_part(self);
 }
 
-uint64_t base_write_collected(struct base *self)
+uint64_t tree_write_collected(struct tree *self)
 {
     uint8_t note[RUNS_NOTE_BYTES];
     struct wire_writer hashes = {0};
@@ -187,23 +189,24 @@ uint64_t base_write_collected(struct base *self)
     uint64_t run_bytes = 0;
     size_t count;
     struct change *changes = changes_of(self, &count);
-    if (self->code == 0)
+    if (self->db->code == 0)
         plan(self, changes, count);
     clear_runs(self, changes, count);
-    for (size_t i = 0; i < count && self->code == 0; i++) {
+    for (size_t i = 0; i < count && self->db->code == 0; i++) {
         if (changes[i].is_for_run)
             append(self, &changes[i], &hashes);
         run_bytes += changes[i].is_for_run ? bytes_of(&changes[i]) + RECORD_BYTES : 0;
     }
     for (size_t i = 0; i < count; i++)
         if (!changes[i].is_for_run)
-            base_put_in_tree(self, changes[i].key, changes[i].value, changes[i].page_bytes);
+            tree_put_in_tree(self, changes[i].key, changes[i].value, changes[i].page_bytes);
     after.pairs = self->run.pairs;
     after.end += hashes.size > 0;
     if (hashes.size > 0)
-        put_in_run(self, span_of(NULL, 0), wire_writer_span(&hashes), BASE_ANYWHERE);
+        put_in_run(self, span_of(NULL, 0), wire_writer_span(&hashes), STATE_DB_ANYWHERE);
     if (runs_count(&after) > 0)
-        base_put_record(self, META, span_text(RUNS_NAME), runs_note(&after, note), BASE_ANYWHERE);
+        state_db_put(self->db, META, span_text(RUNS_NAME), runs_note(&after, note),
+                     STATE_DB_ANYWHERE);
     wire_writer_free(&hashes);
     wire_writer_free(&self->run.changes);
     self->run.is_open = false;
@@ -213,34 +216,34 @@ uint64_t base_write_collected(struct base *self)
 /* --- after a start ----------------------------------------------------------------------------- */
 
 /* In place of a list that is damaged. */
-static void filter_keys(struct base *self, MDB_txn *txn, MDB_dbi table, uint32_t run)
+static void filter_keys(struct tree *self, MDB_txn *txn, MDB_dbi table, uint32_t run)
 {
     const struct runs one = {.table = table, .first = run, .end = run + 1};
     struct runs_cursor cursor;
     int code = runs_cursor_open(&cursor, &one, txn, span_of(NULL, 0), false);
     for (; code == 0; code = runs_cursor_next(&cursor)) {
-        base_open_record(self, cursor.heap[0].key, database_span(cursor.heap[0].record));
+        state_db_open_record(self->db, cursor.heap[0].key, database_span(cursor.heap[0].record));
         run_filter_add(self->filter, run, wire_hash(cursor.heap[0].key));
     }
     runs_cursor_close(&cursor);
     if (code != MDB_NOTFOUND)
-        base_die(self, "cannot read", code);
+        state_db_die(self->db, "cannot read", code);
 }
 
-void base_fill_filter(struct base *self, MDB_txn *txn)
+void tree_fill_filter(struct tree *self, MDB_txn *txn)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
-    struct runs runs = base_runs(self, txn);
+    struct runs runs = tree_runs(self, txn);
     for (uint32_t run = runs.first; run < runs.end; run++) {
         MDB_val key = database_val(runs_key(run, span_of(NULL, 0), room)), record;
         if (mdb_get(txn, runs.table, &key, &record) == 0 &&
-            !base_is_sound(RUNS_NAME, database_span(key), database_span(record))) {
+            !state_db_is_sound(RUNS_NAME, database_span(key), database_span(record))) {
             filter_keys(self, txn, runs.table, run);
             continue;
         }
-        struct span hashes = base_find(self, txn, runs.table, database_span(key));
+        struct span hashes = state_db_find(self->db, txn, runs.table, database_span(key));
         if (hashes.size == 0)
-            base_damaged(self, "the list of a run's keys is gone");
+            state_db_damaged(self->db, "the list of a run's keys is gone");
         for (size_t at = 0; at + sizeof(uint64_t) <= hashes.size; at += sizeof(uint64_t))
             run_filter_add(self->filter, run, wire_get_u64(hashes.data + at));
     }

@@ -1,9 +1,8 @@
 /* Checkpoints, snapshots, and the room that they need: the checkpointer's thread. */
 #include <errno.h>
 
-#include "actors/storage/base_private.h"
+#include "actors/storage/tree/tree_private.h"
 #include "actors/os/crash.h"
-#include "actors/storage/log/store.h"
 
 enum {
     ROOM_EVERY = 16384, /* changes between checks of free space: LMDB may write before a commit */
@@ -11,143 +10,168 @@ enum {
 
 /* --- room ------------------------------------------------------------------------------------- */
 
-struct base_room_file base_sizes(const struct base *self)
+struct base_room_file tree_sizes(const struct tree *self)
 {
     return (struct base_room_file){
-        .page = self->interface.page_bytes,
+        .page = self->page_bytes,
         .tree = atomic_load(&self->tree),
         .runs = atomic_load(&self->run_bytes),
-        .unused = atomic_load(atomic_load(&self->viewed) ? &self->unpinned : &self->unused)};
+        .unused = atomic_load(atomic_load(&self->db->viewed) ? &self->unpinned : &self->unused)};
 }
 
-uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
+uint64_t tree_need(void *tree, size_t bytes, uint64_t *spare)
 {
-    const struct base_room_file file = base_sizes(base);
+    const struct base_room_file file = tree_sizes(tree);
     return base_room_need(bytes, &file, spare);
 }
 
-uint64_t base_free_bytes(void *base)
+uint64_t tree_free_bytes(void *tree)
 {
-    return base_room_free(&((const struct base *)base)->room);
+    return base_room_free(&((const struct tree *)tree)->room);
+}
+
+/* --- transactions ----------------------------------------------------------------------------- */
+
+void tree_begin_writing(struct tree *self, bool staged)
+{
+    state_db_begin(self->db);
+    if (self->db->code != 0)
+        return;
+    const enum table current = state_db_current(self->db, self->db->writer);
+    self->target = !staged ? current : current == KV ? KV2 : KV;
+    const uint64_t unused =
+        database_unused(self->db->writer, self->db->tables, state_db_table_count(self->db));
+    base_room_begin(&self->room, staged, mdb_txn_id(self->db->writer),
+                    database_tree(self->db->writer, self->db->tables[self->target]) +
+                        (staged ? 0 : atomic_load(&self->run_bytes)),
+                    unused, atomic_load(&self->db->viewed));
+    self->room.is_retry = !staged && atomic_load(&self->common->full);
+}
+
+void tree_commit_part(struct tree *self)
+{
+    if (!state_db_end(self->db))
+        tree_begin_writing(self, false);
+}
+
+void tree_make_tables(struct tree *self, enum table last)
+{
+    while (self->db->code == 0 && state_db_table_count(self->db) <= last &&
+           !state_db_add_table(self->db))
+        tree_begin_writing(self, false);
 }
 
 /* --- checkpoints: the checkpointer's thread --------------------------------------------------- */
 
-void base_begin(void *base)
+void tree_begin(void *tree)
 {
-    struct base *self = base;
-    base_merge_pay_debt(self);
-    base_begin_writing(self, false);
-    base_drop_unfinished(self);
+    struct tree *self = tree;
+    tree_merge_pay_debt(self);
+    tree_begin_writing(self, false);
+    tree_drop_unfinished(self);
     if (self->expiry.changes != NULL)
-        base_make_tables(self, EXPIRIES);
+        tree_make_tables(self, EXPIRIES);
 }
 
 /* A key that follows the last one without a record between may be the highest of all. */
-void base_put_in_tree(struct base *self, struct span key, struct span value, size_t leaf_bytes)
+void tree_put_in_tree(struct tree *self, struct span key, struct span value, size_t leaf_bytes)
 {
-    if (self->code != 0)
+    if (self->db->code != 0)
         return;
     base_room_note_change(&self->room, key, value, leaf_bytes);
     if (value.size == 0)
-        base_delete_record(self, self->target, key);
+        state_db_delete(self->db, self->target, key);
     else
-        base_put_record(self, self->target, key, value,
-                        self->room.ascending ? BASE_LAST
-                        : leaf_bytes == 0    ? BASE_MAYBE_LAST
-                                             : BASE_ANYWHERE);
-    unsigned copies = self->target == self->current ? base_remove_from_runs(self, key) : 0;
+        state_db_put(self->db, self->target, key, value,
+                     self->room.ascending ? STATE_DB_LAST
+                     : leaf_bytes == 0    ? STATE_DB_MAYBE_LAST
+                                          : STATE_DB_ANYWHERE);
+    unsigned copies = self->target == self->current ? tree_remove_from_runs(self, key) : 0;
     base_room_note_pages(&self->room, copies);
-    base_merge_note_copies(self, copies);
-    if (self->code == 0 && self->room.changes % ROOM_EVERY == 0 &&
-        !base_room_suffices(&self->room, self->env, 0))
-        self->code = ENOSPC;
+    tree_merge_note_copies(self, copies);
+    if (self->db->code == 0 && self->room.changes % ROOM_EVERY == 0 &&
+        !base_room_suffices(&self->room, self->db->env, 0))
+        self->db->code = ENOSPC;
 }
 
-void base_put(void *base, struct span key, struct span value)
+void tree_put(void *tree, struct span key, struct span value)
 {
-    struct base *self = base;
+    struct tree *self = tree;
     if (self->run.is_open)
-        base_collect(self, key, value);
+        tree_collect(self, key, value);
     else
-        base_put_in_tree(self, key, value, self->room.page_bytes);
+        tree_put_in_tree(self, key, value, self->room.page_bytes);
 }
 
 /* Commits a transaction that changes nothing. LMDB reuses freed pages only from the second
  * transaction after, and a nearly full disk needs them counted as free now. */
-static void pass_room_on(struct base *self)
+static void pass_room_on(struct tree *self)
 {
-    if (!base_room_has_any(&self->room, self->env))
+    if (!base_room_has_any(&self->room, self->db->env))
         return;
-    base_begin_writing(self, false);
-    base_put_record(self, META, span_text("current"), span_text(base_names[self->target]),
-                    BASE_ANYWHERE);
-    base_end_transaction(self);
+    tree_begin_writing(self, false);
+    state_db_put(self->db, META, span_text("current"), span_text(state_db_names[self->target]),
+                 STATE_DB_ANYWHERE);
+    state_db_end(self->db);
 }
 
-void base_note_full(struct base *self, bool full)
+static enum wire_error end_writing(struct tree *self)
 {
-    bool was_full = atomic_exchange(&self->full, full);
-    atomic_fetch_add(&self->fillings, full && !was_full);
-}
-
-static enum wire_error end_writing(struct base *self)
-{
-    bool full = base_end_transaction(self);
-    base_note_full(self, full);
-    base_measure(self);
-    if (full || base_is_short(self)) {
+    bool full = state_db_end(self->db);
+    common_note_full(self->common, full);
+    tree_measure(self);
+    if (full || tree_is_short(self)) {
         pass_room_on(self);
-        base_measure(self);
+        tree_measure(self);
     }
     atomic_store(&self->unused, self->room.unused);
     atomic_store(&self->unpinned, self->room.usable);
     if (full)
-        compaction_abandon(&self->compaction); /* the next try may need the copy's space */
-    base_measure_gaps(self);
+        compaction_abandon(&self->db->compaction); /* the next try may need the copy's space */
+    tree_measure_gaps(self);
     return full ? WIRE_FULL : WIRE_OK;
 }
 
 /* Adds a record to META, if the disk has space for it and the rest of the transaction. */
-static void put_beside(struct base *self, const char *name, struct span text)
+static void put_beside(struct tree *self, const char *name, struct span text)
 {
-    if (self->code == 0 && !base_room_suffices(&self->room, self->env, text.size))
-        self->code = ENOSPC;
-    base_put_record(self, META, span_text(name), text, BASE_ANYWHERE);
+    if (self->db->code == 0 && !base_room_suffices(&self->room, self->db->env, text.size))
+        self->db->code = ENOSPC;
+    state_db_put(self->db, META, span_text(name), text, STATE_DB_ANYWHERE);
 }
 
-enum wire_error base_commit(void *base, struct span image)
+enum wire_error tree_commit(void *tree, struct span image)
 {
-    struct base *self = base;
-    uint64_t run_bytes = self->run.is_open ? base_write_collected(self) : 0;
-    base_expiry_write(self);
+    struct tree *self = tree;
+    uint64_t run_bytes = self->run.is_open ? tree_write_collected(self) : 0;
+    tree_expiry_write(self);
     put_beside(self, "image", image);
     atomic_store(&self->added, self->room.added);
     crash_at(CRASH_CHECKPOINT_BEFORE);
     enum wire_error error = end_writing(self);
     crash_at(CRASH_CHECKPOINT_AFTER);
     if (error == WIRE_OK)
-        base_drop_aside(self);
+        state_db_drop_aside(self->db);
     if (error == WIRE_OK && run_bytes > 0)
-        base_merge_note_run(self, run_bytes);
+        tree_merge_note_run(self, run_bytes);
     return error;
 }
 
 /* --- snapshots: the checkpointer's thread --------------------------------------------------------
  */
 
-void base_stage(void *base, bool afresh)
+void tree_stage(void *tree, bool afresh)
 {
-    struct base *self = base;
-    compaction_abandon(&self->compaction);
-    base_begin_writing(self, true);
+    struct tree *self = tree;
+    compaction_abandon(&self->db->compaction);
+    tree_begin_writing(self, true);
     if (afresh)
-        base_empty_table(self, self->target);
+        state_db_empty_table(self->db, self->target);
 }
 
-enum wire_error base_stage_commit(void *base, struct span mark)
+enum wire_error tree_stage_commit(void *tree, struct span mark)
 {
-    struct base *self = base;
+    struct tree *self = tree;
     put_beside(self, "mark", mark);
     crash_at(CRASH_STAGE_BEFORE);
     enum wire_error error = end_writing(self);
@@ -155,88 +179,60 @@ enum wire_error base_stage_commit(void *base, struct span mark)
     return error;
 }
 
-struct buf *base_staged(void *base)
+struct buf *tree_staged(void *tree)
 {
-    struct base *self = base;
-    base_begin_writing(self, true); /* a transaction of this thread; it changes nothing */
-    if (self->code != 0)
-        base_die(self, "cannot read", self->code);
-    struct buf *mark = base_read_record(self, self->writer, "mark");
-    mdb_txn_abort(self->writer);
-    self->writer = NULL;
+    struct tree *self = tree;
+    tree_begin_writing(self, true); /* a transaction of this thread; it changes nothing */
+    if (self->db->code != 0)
+        state_db_die(self->db, "cannot read", self->db->code);
+    struct buf *mark = state_db_read_record(self->db, self->db->writer, "mark");
+    mdb_txn_abort(self->db->writer);
+    self->db->writer = NULL;
     return mark;
 }
 
-/* If there is no room for it, the old pairs stay in the staging table; base_sweep empties it at the
+/* If there is no room for it, the old pairs stay in the staging table; tree_sweep empties it at the
  * next start. */
-void base_unstage(void *base)
+void tree_unstage(void *tree)
 {
-    struct base *self = base;
-    base_stage(self, true);
-    base_delete_record(self, META, span_text("mark"));
+    struct tree *self = tree;
+    tree_stage(self, true);
+    state_db_delete(self->db, META, span_text("mark"));
     end_writing(self);
 }
 
-enum wire_error base_install(void *base, struct span image)
+enum wire_error tree_install(void *tree, struct span image)
 {
-    struct base *self = base;
-    compaction_abandon(&self->compaction);
-    base_begin_writing(self, true);
-    base_expiry_write(self);
+    struct tree *self = tree;
+    compaction_abandon(&self->db->compaction);
+    tree_begin_writing(self, true);
+    tree_expiry_write(self);
     put_beside(self, "image", image);
-    put_beside(self, "current", span_text(base_names[self->target]));
-    base_delete_record(self, META, span_text("mark"));
-    base_delete_record(self, META, span_text(RUNS_NAME));
-    base_empty_table(self, RUNS);
+    put_beside(self, "current", span_text(state_db_names[self->target]));
+    state_db_delete(self->db, META, span_text("mark"));
+    state_db_delete(self->db, META, span_text(RUNS_NAME));
+    state_db_empty_table(self->db, RUNS);
     crash_at(CRASH_INSTALL_BEFORE);
     enum wire_error error = end_writing(self);
     crash_at(CRASH_INSTALL_AFTER);
     if (error == WIRE_OK) {
         self->merge.until = 0; /* the runs' numbers begin again */
         atomic_store(&self->merge.debt, 0);
-        base_drop_aside(self);
-        base_unstage(self); /* drops the old base's pairs */
+        state_db_drop_aside(self->db);
+        tree_unstage(self); /* drops the old base's pairs */
     }
     return error;
 }
 
-void base_sweep(struct base *self)
+void tree_sweep(struct tree *self)
 {
     uint64_t left = 0;
-    if (self->is_sorted) {
-        base_measure(self);
-        return;
-    }
-    base_begin_writing(self, true);
-    if (self->code == 0)
-        left = base_count(self, self->tables[self->target]);
+    tree_begin_writing(self, true);
+    if (self->db->code == 0)
+        left = state_db_count(self->db, self->db->tables[self->target]);
     end_writing(self);
-    struct buf *mark = base_staged(self);
+    struct buf *mark = tree_staged(self);
     if (mark == NULL && left > 0)
-        base_unstage(self);
+        tree_unstage(self);
     buf_unref(&mark);
-}
-
-/* --- beside sorted files: the checkpointer's thread ------------------------------------------- */
-
-enum wire_error base_put_list(struct base *self, struct span list, struct span image)
-{
-    base_begin_writing(self, false);
-    base_put_record(self, META, span_text(FILES_NAME), list, BASE_ANYWHERE);
-    if (image.size > 0)
-        base_put_record(self, META, span_text("image"), image, BASE_ANYWHERE);
-    bool full = base_end_transaction(self);
-    base_measure(self);
-    return full ? WIRE_FULL : WIRE_OK;
-}
-
-/* The file's allocated space goes first, so that a full disk has room for the transaction. */
-bool base_leave_tree(struct base *self)
-{
-    database_unreserve(self->env);
-    base_begin_writing(self, false);
-    base_delete_record(self, META, span_text(RUNS_NAME));
-    bool full = base_end_transaction(self);
-    base_measure(self);
-    return !full;
 }

@@ -9,11 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/db/aside.h"
+#include "actors/storage/directory/aside.h"
 #include "actors/storage/lmdb/database.h"
 #include "actors/storage/lmdb/lock.h"
 #include "actors/storage/lmdb/renew.h"
-#include "actors/storage/db/retired.h"
+#include "actors/storage/directory/retired.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/storage/db/aside.h"
+#include "actors/storage/directory/aside.h"
 #include "actors/storage/lmdb/database.h"
 #include "smr/memory/memory_base.h"
 #include "tests/unit/actors/base_stand.h"

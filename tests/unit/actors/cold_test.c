@@ -109,12 +109,12 @@ TEST(test_base_is_cold_only_while_its_lookups_wait)
 {
     if (!open_cold(1000))
         return;
-    const uint64_t waits = page_cache_waits(&lmdb->cache);
+    const uint64_t waits = page_cache_waits(&lmdb->common.cache);
     get_spread(2 * PAGE_CACHE_SAMPLE);
-    ck_assert(base->is_cold && lmdb->cache.short_until != 0);
-    ck_assert_uint_ge(page_cache_waits(&lmdb->cache), waits + 2L * PAGE_CACHE_SAMPLE - 1);
+    ck_assert(base->is_cold && lmdb->common.cache.short_until != 0);
+    ck_assert_uint_ge(page_cache_waits(&lmdb->common.cache), waits + 2L * PAGE_CACHE_SAMPLE - 1);
     get_spread(2 * PAGE_CACHE_SAMPLE);
-    ck_assert(!base->is_cold && lmdb->cache.short_until != 0);
+    ck_assert(!base->is_cold && lmdb->common.cache.short_until != 0);
 }
 
 /* The last key is absent. Large values begin on pages of their own. */
@@ -129,7 +129,7 @@ TEST_LOOP(test_prefetch_spares_the_lookups_their_waits, 0, 2)
         lookups[i] =
             (struct smr_lookup){key_of(i * RECORDS / (SMR_PREFETCH_MAX - 1), keys[i]), true};
     base->ops->prefetch(base->self, lookups, SMR_PREFETCH_MAX);
-    ck_assert_uint_ge(page_cache_waits(&lmdb->cache), SMR_PREFETCH_MAX - 1);
+    ck_assert_uint_ge(page_cache_waits(&lmdb->common.cache), SMR_PREFETCH_MAX - 1);
     const uint64_t before_gets = read_blocks();
     get_spread(SMR_PREFETCH_MAX - 1);
     ck_assert_uint_eq(read_blocks(), before_gets);
@@ -141,10 +141,10 @@ TEST(test_warming_reads_the_whole_state)
     int steps = 1;
     if (!open_cold(10000))
         return;
-    page_cache_set_short(&lmdb->cache, true);
+    page_cache_set_short(&lmdb->common.cache, true);
     while (base_warm(lmdb, UINT64_MAX))
         steps++;
-    ck_assert(steps > 1 && lmdb->cache.short_until == 0);
+    ck_assert(steps > 1 && lmdb->common.cache.short_until == 0);
     const uint64_t before_gets = read_blocks();
     get_spread(RECORDS);
     ck_assert_uint_eq(read_blocks(), before_gets);

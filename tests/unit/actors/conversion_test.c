@@ -25,12 +25,12 @@ static void fill(void)
     state.format = WIRE_RECORD_FORMAT_EXPIRIES;
     state_checkpoint(12);
     state_checkpoint(12);
-    ck_assert_uint_gt(runs_count(&state.lmdb->runs), 0);
+    ck_assert_uint_gt(runs_count(&state.tree->runs), 0);
 }
 
 static void step_until_sorted(void)
 {
-    for (int i = 0; !state.lmdb->is_sorted; i++) {
+    for (int i = 0; !state.lmdb->files.is_state; i++) {
         ck_assert_int_lt(i, STEPS_MAX);
         state_step();
     }
@@ -45,7 +45,7 @@ static void count_file(void *count, uint64_t id)
 static unsigned count_files(void)
 {
     unsigned count = 0;
-    ck_assert_int_eq(folder_list(&state.lmdb->files.folder, count_file, &count), 0);
+    ck_assert_int_eq(folder_list(&state.lmdb->disk.folder, count_file, &count), 0);
     return count;
 }
 
@@ -66,7 +66,7 @@ TEST(test_state_stays_in_lmdb_until_the_format_keeps_older_programs_out)
     fill();
     for (int i = 0; i < 100; i++)
         state_step();
-    ck_assert(!state.lmdb->is_sorted);
+    ck_assert(!state.lmdb->files.is_state);
     ck_assert_uint_eq(count_files(), 0);
 }
 
@@ -77,7 +77,7 @@ TEST(test_checkpoints_and_views_go_on_during_a_conversion)
     const struct model then = state.model;
     void *view = state.base->ops->view_open(state.lmdb);
     unsigned checkpoints = 0;
-    for (; !state.lmdb->is_sorted; checkpoints++) {
+    for (; !state.lmdb->files.is_state; checkpoints++) {
         ck_assert_int_lt(checkpoints, STEPS_MAX);
         state_step();
         state_step();
@@ -94,7 +94,7 @@ TEST(test_checkpoints_and_views_go_on_during_a_conversion)
     state_checkpoint(10);
     state_assert();
     state_assert_after_restart();
-    ck_assert(state.lmdb->is_sorted && state_assert_expiries());
+    ck_assert(state.lmdb->files.is_state && state_assert_expiries());
 }
 
 static const char *const crash_points[] = {"sorted.step",  "sorted.step:40",    "sorted.before",
@@ -122,11 +122,11 @@ TEST_EACH(test_crash_leaves_the_tree_or_the_files, crash_points)
         capture_run(convert_and_die, (void *)(uintptr_t)crash_points[_i]);
     ck_assert_int_eq(capture.status, MODEL_KILLED);
     state_open();
-    ck_assert(state.lmdb->is_sorted == (_i >= 3));
+    ck_assert(state.lmdb->files.is_state == (_i >= 3));
     ck_assert_uint_eq(count_files(), state.lmdb->files.file_count);
     state_assert();
     step_until_sorted();
-    for (int i = 0; state.lmdb->pairs > 0; i++) {
+    for (int i = 0; state_db_tree_bytes(&state.lmdb->db) > 0; i++) {
         ck_assert_int_lt(i, STEPS_MAX);
         state_step();
     }
@@ -179,7 +179,7 @@ TEST_LOOP(test_copy_that_differs_does_not_become_the_state, 0, 3)
     next.versions[MODEL_KEYS - 1] = versions[_i][0];
     ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
     state.format = WIRE_RECORD_FORMAT_SORTED;
-    struct conversion *conversion = &state.lmdb->files.conversion;
+    struct conversion *conversion = &state.lmdb->conversion;
     while (conversion->phase != CONVERSION_COMPARING)
         state_step();
     conversion->phase = CONVERSION_NONE;
@@ -189,7 +189,7 @@ TEST_LOOP(test_copy_that_differs_does_not_become_the_state, 0, 3)
     conversion->phase = CONVERSION_COMPARING;
     while (conversion->phase == CONVERSION_COMPARING)
         state_step();
-    ck_assert(!state.lmdb->is_sorted);
+    ck_assert(!state.lmdb->files.is_state);
     ck_assert_uint_eq(count_files(), 0);
     state_assert();
 }
@@ -199,7 +199,7 @@ static void wait_for_room(void *context)
     (void)context;
     small_disk_mount(base_directory, 128 * MB);
     fill();
-    const struct conversion *conversion = &state.lmdb->files.conversion;
+    const struct conversion *conversion = &state.lmdb->conversion;
     state.format = WIRE_RECORD_FORMAT_SORTED;
     state_leave_free(42 * MB);
     state_step();
@@ -230,7 +230,7 @@ static void open_sorted_on_a_small_disk(void)
     state.value_bytes = MODEL_LARGE_BYTES - 1;
     state_open();
     state_checkpoint(1);
-    ck_assert(state.lmdb->is_sorted);
+    ck_assert(state.lmdb->files.is_state);
     state.base->ops->compaction->reserve(state.lmdb, 0);
 }
 
@@ -263,10 +263,10 @@ TEST(test_reserve_lets_deletes_free_a_full_disk)
 static void step_and_check_reserve(void)
 {
     const struct files *files = &state.lmdb->files;
-    const uint64_t room = disk_free_bytes(base_directory) + files->folder.reserved;
+    const uint64_t room = disk_free_bytes(base_directory) + state.lmdb->disk.folder.reserved;
     state_step();
-    if (disk_free_bytes(base_directory) + files->folder.reserved > room)
-        ck_assert_uint_ge(files->folder.reserved, files->least_reserve);
+    if (disk_free_bytes(base_directory) + state.lmdb->disk.folder.reserved > room)
+        ck_assert_uint_ge(state.lmdb->disk.folder.reserved, files->least_reserve);
 }
 
 /* The applier has no look at the disk meanwhile. */

@@ -8,7 +8,7 @@ enum { VALUE_BYTES = 300, SMALL_STEP_BYTES = 32 * 1024 };
 
 static void finish_steps(void)
 {
-    for (int i = 0; base_expiry_step(state.lmdb); i++)
+    for (int i = 0; tree_expiry_step(state.tree); i++)
         ck_assert_int_lt(i, 1000);
 }
 
@@ -34,9 +34,9 @@ TEST(test_older_format_gets_no_expiry_index_and_no_hash_of_a_head)
     struct model next = state.model;
     next.versions[1] = 1;
     ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
-    ck_assert_uint_eq(state.lmdb->tables[EXPIRIES], 0);
-    ck_assert_int_eq(mdb_txn_begin(state.lmdb->env, NULL, MDB_RDONLY, &txn), 0);
-    ck_assert_int_eq(runs_get(&state.lmdb->runs, txn, RUNS_ANY, state_key(1, key), &record), 0);
+    ck_assert_uint_eq(state.lmdb->db.tables[EXPIRIES], 0);
+    ck_assert_int_eq(mdb_txn_begin(state.lmdb->db.env, NULL, MDB_RDONLY, &txn), 0);
+    ck_assert_int_eq(runs_get(&state.tree->runs, txn, RUNS_ANY, state_key(1, key), &record), 0);
     ck_assert_uint_eq(record.mv_size, sizeof(uint64_t) + VALUE_BYTES);
     mdb_txn_abort(txn);
 }
@@ -60,28 +60,28 @@ TEST(test_expiry_index_is_built_amid_checkpoints_and_restarts)
 TEST(test_expiry_index_keeps_its_size_under_renewals_and_shrinks_with_deletes)
 {
     fill_with_index();
-    uint64_t bytes = atomic_load(&state.lmdb->expiry.bytes);
-    state.lmdb->merge.step_bytes = SMALL_STEP_BYTES;
+    uint64_t bytes = atomic_load(&state.tree->expiry.bytes);
+    state.tree->merge.step_bytes = SMALL_STEP_BYTES;
     for (int i = 0; i < EXPIRY_RUNS_MAX; i++) {
         state_checkpoint(10);
         ck_assert(state_assert_expiries());
-        ck_assert_uint_le(atomic_load(&state.lmdb->expiry.bytes), 4 * bytes);
+        ck_assert_uint_le(atomic_load(&state.tree->expiry.bytes), 4 * bytes);
     }
     ck_assert_int_eq(state_save(&(struct model){0}, "image"), WIRE_OK);
     finish_steps();
     ck_assert(state_assert_expiries());
-    ck_assert_uint_eq(state.lmdb->expiry.list.count, 0);
-    ck_assert_uint_le(atomic_load(&state.lmdb->expiry.bytes), state.base->page_bytes);
+    ck_assert_uint_eq(state.tree->expiry.list.count, 0);
+    ck_assert_uint_le(atomic_load(&state.tree->expiry.bytes), state.tree->page_bytes);
 }
 
 TEST(test_snapshot_drops_the_expiry_index_of_the_old_state)
 {
     fill_with_index();
     state.model = (struct model){.versions = {1, 2, 3, 4, 5}};
-    base_stage(state.lmdb, true);
+    tree_stage(state.tree, true);
     state_put_differences(&(struct model){0}, &state.model);
-    ck_assert_int_eq(base_stage_commit(state.lmdb, span_text("mark")), WIRE_OK);
-    ck_assert_int_eq(base_install(state.lmdb, span_text("image")), WIRE_OK);
+    ck_assert_int_eq(tree_stage_commit(state.tree, span_text("mark")), WIRE_OK);
+    ck_assert_int_eq(tree_install(state.tree, span_text("image")), WIRE_OK);
     ck_assert(!state_assert_expiries());
     state_checkpoint(100);
     finish_steps();
@@ -93,12 +93,12 @@ TEST_LOOP(test_damaged_expiry_index_is_built_anew, 0, 2)
 {
     uint8_t key[EXPIRY_KEY_BYTES];
     fill_with_index();
-    expiry_block_key(state.lmdb->expiry.list.runs[0].number, 9, key);
+    expiry_block_key(state.tree->expiry.list.runs[0].number, 9, key);
     MDB_txn *txn;
     MDB_val name = {sizeof key, key};
     MDB_val junk = database_val(span_text("this is no block"));
-    MDB_dbi table = state.lmdb->tables[EXPIRIES];
-    ck_assert_int_eq(mdb_txn_begin(state.lmdb->env, NULL, 0, &txn), 0);
+    MDB_dbi table = state.lmdb->db.tables[EXPIRIES];
+    ck_assert_int_eq(mdb_txn_begin(state.lmdb->db.env, NULL, 0, &txn), 0);
     ck_assert_int_eq(
         _i == 0 ? mdb_del(txn, table, &name, NULL) : mdb_put(txn, table, &name, &junk, 0), 0);
     ck_assert_int_eq(mdb_txn_commit(txn), 0);

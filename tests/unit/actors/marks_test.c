@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "actors/storage/log/marks_file.h"
+#include "actors/storage/directory/marks_file.h"
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/test.h"
 

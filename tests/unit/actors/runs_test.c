@@ -26,7 +26,7 @@ enum {
 
 static uint32_t count_runs(void)
 {
-    return runs_count(&state.lmdb->runs);
+    return runs_count(&state.tree->runs);
 }
 
 /* Gives every `every`th key of a range a new value that a run can take, or deletes it. */
@@ -63,10 +63,10 @@ TEST(test_directory_that_older_programs_open_gets_no_run)
     state_fill(1, VALUE_BYTES);
     state.format = WIRE_RECORD_FORMAT_RUNS - 1;
     state_checkpoint(FEW);
-    ck_assert_uint_eq(state.lmdb->tables[RUNS], 0);
+    ck_assert_uint_eq(state.lmdb->db.tables[RUNS], 0);
     state.format = WIRE_RECORD_FORMAT_RUNS;
     state_checkpoint(FEW);
-    ck_assert_uint_eq(runs_count(&state.lmdb->runs), 1);
+    ck_assert_uint_eq(runs_count(&state.tree->runs), 1);
     state_assert();
 }
 
@@ -117,7 +117,7 @@ TEST(test_checkpoints_keep_the_runs_few_by_themselves)
         most = count_runs() > most ? count_runs() : most;
         ck_assert_uint_le(state.written_bytes - before, 3 * MB / 2);
     }
-    ck_assert_uint_eq(state.lmdb->runs.end, TURNS);
+    ck_assert_uint_eq(state.tree->runs.end, TURNS);
     ck_assert_uint_lt(most, 62);
     ck_assert_uint_le(state.written_bytes, TURNS * MB / 3);
 }
@@ -129,11 +129,11 @@ TEST(test_checkpoint_merges_first_when_all_places_are_taken)
     void *view = state.base->ops->view_open(state.lmdb);
     const struct model before = state.model;
     for (int i = 0; i < RUNS_MAX + 2; i++) {
-        atomic_store(&state.lmdb->merge.debt, 0);
+        atomic_store(&state.tree->merge.debt, 0);
         state_checkpoint(FEW);
         ck_assert_uint_lt(count_runs(), RUNS_MAX);
     }
-    ck_assert_uint_eq(state.lmdb->runs.end, RUNS_MAX + 2);
+    ck_assert_uint_eq(state.tree->runs.end, RUNS_MAX + 2);
     state_assert_view(view, &before);
     state_assert_after_restart();
 }
@@ -146,12 +146,12 @@ TEST(test_runs_are_merged_while_they_are_large_beside_the_tree)
     state_fill(1, VALUE_BYTES);
     for (int i = 0; i < 16; i++) {
         state_checkpoint(FEW);
-        ck_assert_uint_le(state.lmdb->run_bytes, 2 * state.lmdb->tree / 5);
+        ck_assert_uint_le(state.tree->run_bytes, 2 * state.tree->tree / 5);
     }
     state.largest_bytes = 0;
     state_merge_all();
     ck_assert_uint_le(state.largest_bytes, 2 * (uint64_t)SMALL_STEP_BYTES);
-    ck_assert_uint_eq(state.lmdb->run_bytes, 0);
+    ck_assert_uint_eq(state.tree->run_bytes, 0);
     state_assert();
 }
 
@@ -183,7 +183,7 @@ TEST(test_deletes_from_many_runs_take_small_transactions)
     state.largest_bytes = 0;
     change(0, MODEL_KEYS, 4 * FEW, true);
     ck_assert_uint_le(state.largest_bytes, 3 * MB / 2);
-    ck_assert_msg(state.lmdb->run_seeks > 8000, "that cost brings no merge nearer");
+    ck_assert_msg(state.tree->run_seeks > 8000, "that cost brings no merge nearer");
 }
 
 RUNS_CASE("interruptions");
@@ -203,7 +203,7 @@ TEST(test_snapshot_replaces_the_runs_only_when_it_is_installed)
     state_assert();
     state_checkpoint(1);
     state_checkpoint(FEW);
-    ck_assert_uint_eq(runs_count(&state.lmdb->runs), 1);
+    ck_assert_uint_eq(runs_count(&state.tree->runs), 1);
     state_assert();
     state_assert_after_restart();
 }
@@ -262,7 +262,7 @@ static void fill_small_disk(void *context)
     state_assert();
     state_leave_free(64 * MB);
     state_checkpoint(FEW);
-    ck_assert_uint_eq(state.lmdb->runs.end, 2);
+    ck_assert_uint_eq(state.tree->runs.end, 2);
     state_assert_after_restart();
     base_close(&state.lmdb);
 }
@@ -281,12 +281,12 @@ static void save_in_reserved_space(void *context)
     uint64_t reserved = state.base->ops->compaction->reserve(state.lmdb, state_weigh(&next));
     ck_assert_uint_ge(reserved, 2 * state_weigh(&next));
     ck_assert_uint_lt(state.base->ops->compaction->reserve(state.lmdb, 64 * MB), 44 * MB);
-    ck_assert_uint_ge(base_free_bytes(state.lmdb), 2 * STORE_LOW_BYTES - MB);
+    ck_assert_uint_ge(tree_free_bytes(state.tree), 2 * STORE_LOW_BYTES - MB);
     state_leave_free(0);
     ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
     for (int i = 0; i < STEPS; i++)
         state_step();
-    ck_assert_msg(state.lmdb->merge.moved_bytes == 0, "a merge has used the checkpoint's space");
+    ck_assert_msg(state.tree->merge.moved_bytes == 0, "a merge has used the checkpoint's space");
     state.base->ops->compaction->reserve(state.lmdb, 0);
     state_merge_all();
     state_assert();
@@ -309,7 +309,7 @@ static void delete_on_a_small_disk(void *context)
     for (int i = 0; i < 20; i++)
         change(0, MODEL_KEYS, FEW, false);
     state_leave_free(
-        state.base->ops->need(state.lmdb, MODEL_KEYS / FEW / 4 * state.base->page_bytes, &spare));
+        state.base->ops->need(state.lmdb, MODEL_KEYS / FEW / 4 * state.tree->page_bytes, &spare));
     change(0, MODEL_KEYS, 4 * FEW, true);
     base_close(&state.lmdb);
 }
@@ -327,11 +327,11 @@ static void merge_on_a_small_disk(void *context)
     state_fill(1, VALUE_BYTES);
     for (int i = 0; i < 5; i++)
         change((unsigned)i, MODEL_KEYS, FEW, false);
-    uint64_t before = state.lmdb->run_bytes;
+    uint64_t before = state.tree->run_bytes;
     state_leave_free(STORE_RESERVE_BYTES + 2 * MB);
     for (int i = 0; i < STEPS; i++)
         state_step();
-    ck_assert_uint_lt(state.lmdb->run_bytes, 2 * before / 3);
+    ck_assert_uint_lt(state.tree->run_bytes, 2 * before / 3);
     state_assert();
     base_close(&state.lmdb);
 }
@@ -365,7 +365,7 @@ TEST(test_runs_are_read_while_they_are_written_and_merged)
     change(1, MODEL_KEYS, FEW, false);
     ck_assert_uint_eq(count_runs(), 1);
     ck_assert_int_eq(pthread_create(&reader, NULL, read_until_told, &is_done), 0);
-    while (state.lmdb->runs.first == 0) {
+    while (state.tree->runs.first == 0) {
         change(0, MODEL_KEYS, MANY, false);
         state_step();
     }
@@ -393,8 +393,8 @@ static void damage(enum table table, struct span from, bool deletes)
     MDB_cursor *cursor;
     MDB_val key = database_val(from);
     MDB_val record;
-    ck_assert_int_eq(mdb_txn_begin(state.lmdb->env, NULL, 0, &txn), 0);
-    ck_assert_int_eq(mdb_cursor_open(txn, state.lmdb->tables[table], &cursor), 0);
+    ck_assert_int_eq(mdb_txn_begin(state.lmdb->db.env, NULL, 0, &txn), 0);
+    ck_assert_int_eq(mdb_cursor_open(txn, state.lmdb->db.tables[table], &cursor), 0);
     ck_assert_int_eq(mdb_cursor_get(cursor, &key, &record, MDB_SET_RANGE), 0);
     uint8_t *bytes = wire_alloc(record.mv_size);
     memcpy(bytes, record.mv_data, record.mv_size);
@@ -542,14 +542,14 @@ TEST(test_compacted_copy_follows_runs_merges_and_an_unfinished_run)
     state.base->ops->compaction->set_live(state.lmdb, 0);
     for (int i = 0; i < STEPS; i++)
         state_step();
-    ck_assert(state.lmdb->compaction.large[COMPACTION_RUNS].has_begun);
+    ck_assert(state.lmdb->db.compaction.large[COMPACTION_RUNS].has_begun);
     state_checkpoint(FEW);
-    ck_assert(base_merge_step(state.lmdb));
+    ck_assert(tree_merge_step(state.tree));
     state_checkpoint(FEW);
     state.base->ops->view_close(view);
-    uint64_t before = state.lmdb->extent;
+    uint64_t before = state.tree->extent;
     state_step();
-    ck_assert_uint_lt(state.lmdb->extent, before);
+    ck_assert_uint_lt(state.tree->extent, before);
     state_assert_after_restart();
 }
 
@@ -558,8 +558,8 @@ TEST(test_new_run_clears_its_own_bit_in_the_filter_and_no_other)
 {
     const uint64_t hash = 1;
     state_fill(1, VALUE_BYTES);
-    run_filter_add(state.lmdb->filter, 0, hash);
-    run_filter_add(state.lmdb->filter, 1, hash);
+    run_filter_add(state.tree->filter, 0, hash);
+    run_filter_add(state.tree->filter, 1, hash);
     state_checkpoint(FEW);
-    ck_assert_uint_eq(run_filter_find(state.lmdb->filter, hash), runs_bit(1));
+    ck_assert_uint_eq(run_filter_find(state.tree->filter, hash), runs_bit(1));
 }

@@ -61,7 +61,7 @@ static void save(bool is_viewed)
     snprintf(image, sizeof image, "%u", ++record->begun_number);
     size_t bytes = state_weigh(&record->begun);
     uint64_t room = state.base->ops->compaction->reserve(state.lmdb, bytes);
-    room += base_free_bytes(state.lmdb);
+    room += tree_free_bytes(state.tree);
     bool must_fit = !is_viewed && room >= state.base->ops->need(state.lmdb, bytes, &spare) + MB;
     record->changed_bytes += bytes;
     state.largest_bytes = 0;
@@ -70,7 +70,7 @@ static void save(bool is_viewed)
         error = state_save(&record->begun, image);
     ck_assert(error == WIRE_OK || (error == WIRE_FULL && !must_fit));
     record->saved = state.model;
-    record->runs_written = state.lmdb->runs.end;
+    record->runs_written = state.tree->runs.end;
     ck_assert_uint_le(state.largest_bytes, 3 * bytes / 2 + 6 * state.step_bytes + 3 * MB / 2);
 }
 
@@ -102,7 +102,7 @@ static void act(void)
     record->whole_indexes += state_assert_expiries();
     record->written_bytes += state.written_bytes;
     state.written_bytes = 0;
-    ck_assert_uint_lt(runs_count(&state.lmdb->runs), RUNS_MAX);
+    ck_assert_uint_lt(runs_count(&state.tree->runs), RUNS_MAX);
 }
 
 /* The checkpoint that a crash has interrupted counts wholly or not at all. */
@@ -111,7 +111,7 @@ static void begin_life(void)
     char begun[16];
     state_leave_free(DISK_BYTES);
     state_open();
-    struct buf *image = base_image(state.lmdb);
+    struct buf *image = state.base->ops->image(state.lmdb);
     snprintf(begun, sizeof begun, "%u", record->begun_number);
     if (span_equal(buf_span(image), span_text(begun)))
         record->saved = record->begun;
@@ -124,10 +124,10 @@ static uint32_t find_version_in_run(void)
     char room[WIRE_KEY_BYTES_MAX];
     MDB_txn *txn;
     MDB_val found;
-    struct runs above = state.lmdb->runs;
+    struct runs above = state.tree->runs;
     unsigned i = below(MODEL_KEYS);
     above.tree = 0;
-    ck_assert_int_eq(mdb_txn_begin(state.lmdb->env, NULL, MDB_RDONLY, &txn), 0);
+    ck_assert_int_eq(mdb_txn_begin(state.lmdb->db.env, NULL, MDB_RDONLY, &txn), 0);
     while (i < MODEL_KEYS && runs_get(&above, txn, RUNS_ANY, state_key(i, room), &found) != 0)
         i++;
     mdb_txn_abort(txn);

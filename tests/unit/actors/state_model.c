@@ -106,11 +106,12 @@ static uint64_t count_bytes(const struct model *of)
 void state_open(void)
 {
     state.lmdb = base_open_good();
+    state.tree = &state.lmdb->conversion.tree;
     state.base = base_interface(state.lmdb);
     base_set_format(state.lmdb, &state.format);
     base_set_expiry_of(state.lmdb, expiry_in);
     if (state.step_bytes != 0)
-        state.lmdb->merge.step_bytes = state.lmdb->files.sizes.step_bytes = state.step_bytes;
+        state.tree->merge.step_bytes = state.lmdb->files.sizes.step_bytes = state.step_bytes;
     state.base->ops->compaction->set_live(state.lmdb, MODEL_KEYS * (state.value_bytes + 100));
 }
 
@@ -186,10 +187,10 @@ size_t state_weigh(const struct model *next)
         struct span key = state_key(i, key_room);
         struct span value = state_value(next->versions[i], value_room);
         size_t own = key.size + value.size;
-        if (smr_base_can_append(key, value))
+        if (tree_can_append(key, value))
             bytes += own > CHANGE_BYTES_MIN ? own : CHANGE_BYTES_MIN;
         else
-            bytes += own + state.base->page_bytes;
+            bytes += own + state.tree->page_bytes;
     }
     return bytes;
 }
@@ -210,8 +211,8 @@ void state_step(void)
 
 void state_merge_all(void)
 {
-    atomic_store(&state.lmdb->run_seeks, UINT32_MAX);
-    for (int i = 0; runs_count(&state.lmdb->runs) > 0; i++) {
+    atomic_store(&state.tree->run_seeks, UINT32_MAX);
+    for (int i = 0; runs_count(&state.tree->runs) > 0; i++) {
         if (i == STEPS_MAX)
             ck_abort_msg("the merge does not end");
         state_step();

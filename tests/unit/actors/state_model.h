@@ -3,6 +3,7 @@
 #define MADKV_TESTS_ACTORS_STATE_MODEL_H
 
 #include "actors/storage/base_private.h"
+#include "actors/storage/tree/tree_private.h"
 #include "tests/unit/actors/base_stand.h"
 #include "wire/base/random.h"
 
@@ -22,6 +23,7 @@ struct model {
 struct state {
     struct model model; /* what the base must hold */
     struct base *lmdb;  /* the real base; NULL while it is closed */
+    struct tree *tree;  /* its older store */
     const struct smr_base *base;
     _Atomic uint8_t format; /* the directory's record format */
     size_t value_bytes;     /* the size of most values */

@@ -184,19 +184,27 @@ TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range)
     machine = kv_machine_new_on(&base, 0, 1);
 }
 
+static bool is_delete(struct span key, struct span value)
+{
+    (void)key;
+    return value.size == 0;
+}
+
 /* An emptied queue. Each delete costs the checkpoint a page, and each scan a step until then. */
 TEST(test_kv_checkpoint_is_wanted_once_scans_have_passed_many_deletes)
 {
     struct wire_kv_call scan = {.op = WIRE_KV_SCAN, .key = span_text("k"), .value = span_text("l")};
     struct wire_writer body = {0}, answer = {0};
     char key[16];
-    base.page_bytes = 16384;
+    base.traits = (struct smr_base_traits){.is_costly = is_delete, .costly_bytes = 16384};
+    machine.ops->destroy(machine.self);
+    machine = kv_machine_new_on(&base, 0, 1);
     for (int i = 0; i < 1000; i++) {
         snprintf(key, sizeof key, "k%03d", i);
         call(WIRE_KV_PUT, key, "1", NULL);
         call(WIRE_KV_DELETE, key, "", "");
     }
-    ck_assert_uint_ge(smr_summarize(&machine).unsaved_bytes, 1000 * base.page_bytes);
+    ck_assert_uint_ge(smr_summarize(&machine).unsaved_bytes, 1000 * base.traits.costly_bytes);
     wire_kv_call_encode(&scan, &body);
     int scans = 0;
     for (; scans < 1000 && !smr_summarize(&machine).wants_checkpoint; scans++)

@@ -66,6 +66,11 @@ TEST(test_kv_store_counts_what_was_replaced_as_unsaved)
     smr_memory_base_free(&base);
 }
 
+static bool is_large(struct span key, struct span value)
+{
+    return key.size + value.size > 2000;
+}
+
 /* A large value is in memory twice while it is saved, and takes little more than that. */
 TEST_LOOP(test_kv_store_counts_a_large_value_and_its_pages_as_unsaved, 1, 5)
 {
@@ -74,7 +79,8 @@ TEST_LOOP(test_kv_store_counts_a_large_value_and_its_pages_as_unsaved, 1, 5)
     size_t size = sizeof value / 4 * (size_t)_i;
     struct smr_base base = smr_memory_base_new();
     struct kv_store store;
-    base.page_bytes = 4096;
+    base.traits.is_costly = is_large;
+    base.traits.costly_bytes = 4096;
     kv_store_init(&store, &base);
     for (uint8_t i = 0; i < COUNT; i++)
         kv_store_set(&store, span_of(&i, 1), span_of(value, size));

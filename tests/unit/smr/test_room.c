@@ -43,6 +43,7 @@ static struct smr_base_size size_for(void *self, uint64_t live_bytes)
 static struct smr_base_space space_for(void *self, uint64_t bytes)
 {
     (void)self, (void)bytes;
+    space.small_value_bytes = SMALL;
     return space;
 }
 
@@ -97,7 +98,7 @@ static void begin_applier(uint32_t group)
     base_ops.compaction = &file_ops;
     base_ops.room = room;
     room_bytes = UINT64_MAX;
-    with_file = (struct smr_base){.ops = &base_ops, .self = base.self, .page_bytes = PAGE};
+    with_file = (struct smr_base){.ops = &base_ops, .self = base.self};
     machine_ops = *machine.ops;
     machine_ops.summarize = summarize;
     machine_ops.freeze = freeze;
@@ -132,10 +133,10 @@ static void look_again(void)
 TEST_CASE("smr room", "applier", .teardown = end_applier);
 
 /* So the log refuses writes once another program has taken all free space. */
-TEST(test_base_without_pages_always_needs_some_of_the_disk)
+TEST(test_base_that_returns_its_reserve_always_needs_some_of_the_disk)
 {
     begin_applier(0);
-    with_file.appends_all = true;
+    with_file.traits.returns_reserve = true;
     feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2}, .payload = batch_of(NULL)));
     stand_settle(stand);
     ck_assert_uint_ge(stand_find(stand, WIRE_MESSAGE_APPLIED)->applied.need, MB);

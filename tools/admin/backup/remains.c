@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "actors/storage/db/aside.h"
+#include "actors/storage/directory/aside.h"
 #include "tools/admin/replay/wreck.h"
 #include "tools/inspect/report.h"
 #include "wire/log/batch.h"

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "actors/storage/lmdb/database.h"
-#include "actors/storage/files/files.h"
+#include "actors/storage/db/state_db.h"
 #include "actors/storage/records/state_record.h"
 #include "actors/storage/lmdb/runs.h"
 #include "tools/admin/replay/wreck_files.h"

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/files/folder.h"
+#include "actors/storage/directory/folder.h"
 
 enum { PAGE_BYTES = 4096 };
 

@@ -7,7 +7,7 @@
  * A write takes its space from the reserve if the disk is short, and a new file takes its inode. So checkpoints and merges go on after
  * another program has filled the disk, and deletes can free space.
  *
- * Functions with a `void *` are those of struct sorted_disk_ops, for a pointer to the folder. Thread:
+ * Functions with a `void *` are those of struct files_disk_ops, for a pointer to the folder. Thread:
  * the one that writes, unless a comment says otherwise. */
 #ifndef MADKV_ACTORS_FOLDER_H
 #define MADKV_ACTORS_FOLDER_H
@@ -59,19 +59,19 @@ void folder_remove(void *folder, uint64_t id);
 void folder_punch(void *folder, uint64_t id, uint64_t offset, uint64_t bytes);
 void folder_read_ahead(void *folder, struct span bytes);
 /* Makes the names of new files durable. */
-enum wire_error folder_flush(struct folder *self);
+enum wire_error folder_flush(void *folder);
 
 /* Lets the reserve grow to all its inodes, if the state is large or the disk has fewer than a million.
  * Any thread. */
-void folder_reserve_inodes(struct folder *self, bool is_large);
+void folder_reserve_inodes(void *folder, bool is_large);
 /* If the reserve lacks an inode, it empties that sorted file and keeps it. Returns true then. */
 bool folder_keep_inode(struct folder *self, uint64_t id);
 /* Lets the reserve grow to so many bytes, but leaves `left_bytes` of the disk free. Returns false if the
  * file system has refused space that it calls free, as it does at a quota. Any thread. */
-bool folder_reserve(struct folder *self, uint64_t bytes, uint64_t left_bytes);
+bool folder_reserve(void *folder, uint64_t bytes, uint64_t left_bytes);
 /* Returns false if the disk or a quota refuses so many bytes more. It holds them only for a moment. */
 bool folder_can_allocate(const struct folder *self, uint64_t bytes);
 /* Gives the disk up to so many bytes of the reserve. Returns false if that is empty. */
-bool folder_release(struct folder *self, uint64_t bytes);
+bool folder_release(void *folder, uint64_t bytes);
 
 #endif

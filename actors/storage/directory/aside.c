@@ -1,4 +1,4 @@
-#include "actors/storage/db/aside.h"
+#include "actors/storage/directory/aside.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/files/folder.h"
+#include "actors/storage/directory/folder.h"
 #include "wire/cli/flush.h"
 
 #define STATE "state"

@@ -1,4 +1,4 @@
-#include "actors/storage/log/marks_file.h"
+#include "actors/storage/directory/marks_file.h"
 
 #include <errno.h>
 #include <limits.h>

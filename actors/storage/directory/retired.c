@@ -1,4 +1,4 @@
-#include "actors/storage/db/retired.h"
+#include "actors/storage/directory/retired.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/log/marks_file.h"
+#include "actors/storage/directory/marks_file.h"
 #include "wire/base/figures.h"
 #include "wire/cli/flush.h"
 #include "wire/cli/say.h"

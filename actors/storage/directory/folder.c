@@ -1,4 +1,4 @@
-#include "actors/storage/files/folder.h"
+#include "actors/storage/directory/folder.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,8 +11,7 @@
 #include <unistd.h>
 
 #include "actors/os/disk.h"
-#include "actors/storage/lmdb/database.h"
-#include "actors/storage/log/store.h"
+#include "actors/storage/common/space.h"
 #include "wire/cli/say.h"
 
 #define ENDING ".sorted"
@@ -176,8 +175,9 @@ static bool wants_inode(const struct folder *self, uint64_t free_min, uint64_t f
     return free_inodes >= free_min && free_inodes < free_end;
 }
 
-void folder_reserve_inodes(struct folder *self, bool is_large)
+void folder_reserve_inodes(void *folder, bool is_large)
 {
+    struct folder *self = folder;
     char name[FOLDER_NAME_BYTES];
     if (!wants_inode(self, FOLDER_INODES + LEFT_INODES, is_large ? UINT64_MAX : AMPLE_INODES))
         return;
@@ -250,15 +250,16 @@ static bool grow_reserve(struct folder *self, uint64_t to)
     return is_given;
 }
 
-bool folder_reserve(struct folder *self, uint64_t bytes, uint64_t left_bytes)
+bool folder_reserve(void *folder, uint64_t bytes, uint64_t left_bytes)
 {
+    struct folder *self = folder;
     if (atomic_load(&self->reserved) >= bytes)
         return true;
     pthread_mutex_lock(&self->lock);
     const uint64_t reserved = atomic_load(&self->reserved);
     const uint64_t free_bytes = disk_free_bytes(self->path);
     const uint64_t spare = free_bytes > left_bytes ? free_bytes - left_bytes : 0;
-    const uint64_t goal = database_fit_map(bytes - reserved < spare ? bytes : reserved + spare);
+    const uint64_t goal = disk_fit_file_limit(bytes - reserved < spare ? bytes : reserved + spare);
     const bool is_given = goal <= reserved || grow_reserve(self, goal);
     pthread_mutex_unlock(&self->lock);
     return is_given;
@@ -269,7 +270,7 @@ bool folder_can_allocate(const struct folder *self, uint64_t bytes)
     const int file = openat(self->directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, FILE_MODE);
     if (file < 0)
         return errno != ENOSPC && errno != EDQUOT;
-    const bool can = disk_allocate(file, 0, database_fit_map(bytes));
+    const bool can = disk_allocate(file, 0, disk_fit_file_limit(bytes));
     close(file);
     return can;
 }
@@ -289,8 +290,9 @@ static bool shrink_reserve(struct folder *self, uint64_t bytes)
     return has_shrunk;
 }
 
-bool folder_release(struct folder *self, uint64_t bytes)
+bool folder_release(void *folder, uint64_t bytes)
 {
+    struct folder *self = folder;
     pthread_mutex_lock(&self->lock);
     const bool has_shrunk = shrink_reserve(self, bytes);
     pthread_mutex_unlock(&self->lock);
@@ -356,8 +358,9 @@ enum wire_error folder_close_file(void *folder, int handle, bool keeps)
     return error;
 }
 
-enum wire_error folder_flush(struct folder *self)
+enum wire_error folder_flush(void *folder)
 {
+    struct folder *self = folder;
     if (self->has_new_names && fsync(self->directory) != 0)
         return full_or_die(self, "the names of its files cannot be flushed");
     self->has_new_names = false;
