@@ -121,7 +121,7 @@ static struct sim_cluster_group *add_group(struct sim *sim, struct kv_founding f
         node->group_index = group->index;
         node->replica = (wire_replica)i;
         node->rests = true;
-        node->dir = sim_directory_new(-1);
+        node->dir = sim_directory_new(sim, -1);
         name_node(sim, node);
         sim_clock_set(sim, &node->clock);
     }

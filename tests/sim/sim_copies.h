@@ -21,6 +21,6 @@ struct sim_directory sim_copy_of(const struct sim_directory *dir);
 /* The node crashes and starts on the copy, which it takes over. */
 void sim_copy_start_on(struct sim *sim, struct sim_node *node, struct sim_directory *copy);
 /* Of a node that is down. */
-void sim_copy_drop_state(struct sim_node *node);
+void sim_copy_drop_state(struct sim *sim, struct sim_node *node);
 
 #endif

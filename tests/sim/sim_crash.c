@@ -45,7 +45,7 @@ void sim_node_crash(struct sim *sim, struct sim_node *node)
     assert(sim_node_runs(node));
     if (node->join != NULL) {
         sim_join_free(node);
-        smr_memory_base_crash(node->dir.base);
+        sim_base_restart(sim, node);
         node->paused_until = 0;
         return;
     }
@@ -59,7 +59,6 @@ void sim_node_crash(struct sim *sim, struct sim_node *node)
         sim->happenings->unsynced_writes_lost++;
     }
     smr_memory_log_crash(node->dir.log);
-    smr_memory_base_crash(node->dir.base);
     node->put_count = 0;
     node->state_put = false;
     node->committing = false;
@@ -70,6 +69,7 @@ void sim_node_crash(struct sim *sim, struct sim_node *node)
     sim_mirrors_crash_node(sim, node);
     collect_counters(sim, node);
     end_roles(node);
+    sim_base_restart(sim, node);
     for (int role = 0; role < SIM_ROLES; role++) {
         sim_inbox_empty(&node->inbox[role]);
         sim_inbox_empty(&node->outbox[role]);

@@ -36,9 +36,10 @@ void sim_damage_base(struct sim *sim, struct sim_node *node)
     bool chain = sim_node_is_chain(sim, node);
     unsigned place =
         (chain && !node->alive) || sim_chance(sim, 200) ? 1000 : (unsigned)sim_below(sim, 1000);
-    bool hides = !chain && place < 1000 && sim_chance(sim, 400);
+    bool hides =
+        !chain && place < 1000 && sim_chance(sim, 400) && !sim_base_is_sorted(node->dir.base);
     if (node->dir.damaged || node->dir.base_damaged || !sim_wipe_may(sim, node) ||
-        !(hides ? smr_memory_base_hide : smr_memory_base_damage)(node->dir.base, place))
+        !sim_base_damage(node->dir.base, place, hides))
         return;
     if (chain && node->alive)
         node->dir.base.ops->lose(node->dir.base.self, "found at once");

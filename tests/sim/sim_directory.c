@@ -11,10 +11,10 @@ enum {
     RETURNING = 700 /* of a thousand restarts of a node that has one */
 };
 
-struct sim_directory sim_directory_new(int host)
+struct sim_directory sim_directory_new(struct sim *sim, int host)
 {
     return (struct sim_directory){
-        .host = host, .log = smr_memory_log_new(), .base = smr_memory_base_new()};
+        .host = host, .log = smr_memory_log_new(), .base = sim_base_new(sim)};
 }
 
 void sim_directory_free(struct sim_directory *self)
@@ -22,7 +22,7 @@ void sim_directory_free(struct sim_directory *self)
     if (self->log.ops == NULL)
         return;
     self->log.ops->close(self->log.self);
-    smr_memory_base_free(&self->base);
+    sim_base_free(&self->base);
     wire_writer_free(&self->topology);
     *self = (struct sim_directory){0};
 }
@@ -44,7 +44,7 @@ void sim_disk_replace(struct sim *sim, struct sim_node *node, bool may_return)
         sim_node_is_admitted(node) && sim_chance(sim, KEPT))
         exchange(node);
     sim_directory_free(&node->dir);
-    node->dir = sim_directory_new(host);
+    node->dir = sim_directory_new(sim, host);
 }
 
 bool sim_disk_is_to_return(struct sim *sim, const struct sim_node *node)
@@ -65,7 +65,7 @@ void sim_disk_exchange(struct sim *sim, struct sim_node *node)
     node->is_back = !node->is_back;
     smr_memory_log_set_full(node->dir.log, false);
     smr_memory_log_set_low(node->dir.log, false);
-    smr_memory_base_set_full(node->dir.base, false);
+    sim_base_set_space(node->dir.base, SIM_SPACE_AMPLE);
     sim->happenings->old_disks_back += node->is_back;
     sim_note(sim, "%-4s ******** %s", node->name,
              node->is_back ? "its old disk is back" : "its old disk is gone again");

@@ -40,7 +40,7 @@ struct sim_directory {
 };
 
 /* An empty one. */
-struct sim_directory sim_directory_new(int host);
+struct sim_directory sim_directory_new(struct sim *sim, int host);
 void sim_directory_free(struct sim_directory *self);
 
 /* The node gets an empty directory. may_return: the old one may be put back later. */

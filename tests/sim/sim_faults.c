@@ -19,6 +19,8 @@
  *     checkpoint of many seconds     weather.long_saves                  -
  *     full disk                      full_disk; sim_node wait_for_room   cluster disk: ENOSPC from the shim,
  *                                      fill_disks: sim_fill              small file systems
+ *     no inodes, hollow reserve      full_disk; sim_files_disk           cluster disk: small file systems
+ *     power cut amid sorted files    crash_amid; sim_files               cluster power
  *     slow disk                      slow_disk; weather.stall            cluster disk: delays by the shim
  *     stalled disk of a leader       stall_leader; lives of nothing      cluster disk: the same
  *                                      else: sim_scenarios stalls
@@ -230,7 +232,9 @@ void sim_fault_amid_fetch(struct sim *sim, struct sim_node *node)
 static void crash_amid(struct sim *sim)
 {
     struct sim_node *node = sim_chance(sim, 500) ? some_leader(sim) : any_node(sim);
-    if (node->alive)
+    if (node->alive && sim_base_is_sorted(node->dir.base) && sim_chance(sim, 600))
+        sim_base_cut_power_in(node->dir.base, 1 + (unsigned)sim_below(sim, 20));
+    else if (node->alive)
         node->crash_countdown = 1 + (unsigned)sim_below(sim, 40);
 }
 
@@ -333,10 +337,7 @@ static void sync_error(struct sim *sim)
 static void full_disk(struct sim *sim)
 {
     struct sim_node *node = sim_chance(sim, 300) ? some_leader(sim) : any_node(sim);
-    bool only_low = sim_chance(sim, 400);
-    sim->happenings->full_disks += !node->disk_full && !only_low;
-    sim->happenings->low_disks += only_low;
-    sim_node_set_full(sim, node, !only_low, true);
+    sim_room_fill(sim, node);
     schedule_fault(sim, up_to(sim, 5 * WIRE_SECOND), FAULT_ROOM, node->index);
 }
 
@@ -696,7 +697,8 @@ static void heal_node(struct sim *sim, struct sim_node *node)
     node->crash_countdown = 0;
     node->sync_fails = false;
     sim_node_set_full(sim, node, false, false);
-    smr_memory_base_set_crowded(node->dir.base, false);
+    sim_base_set_crowded(node->dir.base, false);
+    sim_base_cut_power_in(node->dir.base, 0);
     if (node->paused_until > sim->now)
         node->paused_until = sim->now;
     if (sim_node_runs(node) && (node->ending_until != 0 || node->is_back))

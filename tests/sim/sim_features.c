@@ -69,6 +69,10 @@ static const struct feature features[] = {
     FIELD("cancels", workload.cancels, 200, FROM_TO(10, 200), "clients cancel calls"),
     FIELD("queues", workload.places, 200, FROM_TO(1, 24), "calls wait in queues for few places"),
 
+    /* the store */
+    FIELD("sorted_files", weather.has_sorted_files, 500, ON,
+          "replicas keep their state in real sorted files, on a disk in memory"),
+
     /* limits, scaled down so that a life of seconds reaches them */
     FIELD("small_limits", weather.has_small_limits, 900, ON,
           "checkpoints, pieces of snapshots and moves are small and frequent"),

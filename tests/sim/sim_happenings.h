@@ -90,6 +90,16 @@ struct sim_happenings {
     X(lost_disks_found)   /* groups that went on when their lost disks were put back */            \
     X(salvages)           /* lives that only a salvage could continue */                           \
     X(doomed_groups)                                                                               \
+    /* sorted files */                                                                             \
+    X(merge_steps)                                                                                 \
+    X(snapshots_staged_in_files)                                                                   \
+    X(power_cuts_amid_writes)                                                                      \
+    X(power_cuts_amid_merges)                                                                      \
+    X(writes_from_reserve)                                                                         \
+    X(file_writes_refused)                                                                         \
+    X(disks_without_inodes)                                                                        \
+    X(full_states_reported)                                                                        \
+    X(bits_flipped_in_files)                                                                       \
     /* clocks */                                                                                   \
     X(drifting_clocks)                                                                             \
     X(clock_jumps)                                                                                 \

@@ -232,9 +232,9 @@ static void put_state(const struct sim_join *self)
         sim_fail(self->sim, "%s: commit failed", node->name);
 }
 
-static void wipe(struct sim_directory *directory)
+static void wipe(struct sim *sim, struct sim_directory *directory)
 {
-    struct sim_directory empty = sim_directory_new(directory->host);
+    struct sim_directory empty = sim_directory_new(sim, directory->host);
     empty.identity.replica_count = directory->identity.replica_count;
     sim_directory_free(directory);
     *directory = empty;
@@ -277,7 +277,7 @@ static const char *begin_task(struct sim_join *self)
         joiner->result.image = directory->base.ops->image(directory->base.self);
         break;
     case JOIN_WIPE:
-        wipe(directory);
+        wipe(self->sim, directory);
         break;
     case JOIN_PUT_STATE:
         put_state(self);
@@ -406,10 +406,7 @@ void sim_join_event(struct sim *sim, struct sim_node *node, const struct sim_eve
     if (!sim_room_look_at_guest(sim, node))
         return;
     end_process(self, "discards its state to make room for a snapshot");
-    smr_memory_base_free(&node->dir.base);
-    node->dir.base = smr_memory_base_new();
-    smr_memory_base_set_full(node->dir.base, node->disk_full);
-    node->dir.saved = 0;
+    sim_base_empty(sim, node);
 }
 
 /* An empty directory gets the flags of the founding if they name its seat, else those of today. */

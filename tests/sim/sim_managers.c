@@ -110,7 +110,7 @@ static void forget_manager(struct sim *sim, struct sim_node *node)
                               .life = old.life,
                               .clock = old.clock,
                               .rests = true,
-                              .dir = sim_directory_new(-1)};
+                              .dir = sim_directory_new(sim, -1)};
     memcpy(node->name, old.name, sizeof node->name);
 }
 

@@ -194,7 +194,7 @@ void sim_repair_spread_wrong_state(struct sim *sim)
         sim_node_crash(sim, target.nodes[i]);
     for (int i = right + 1; i < target.count; i++) {
         target.nodes[i]->is_suspect = true;
-        sim_copy_drop_state(target.nodes[i]);
+        sim_copy_drop_state(sim, target.nodes[i]);
         sim_node_start(sim, target.nodes[i]);
     }
     sim_pass(sim, SETTLED_WITHIN);

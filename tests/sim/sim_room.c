@@ -1,14 +1,26 @@
-/* Nearly full disks: the files that a replica has set aside leave no room for its snapshot. It has
- * to remove them, but not before a majority of the others can refill it. */
+/* Full and nearly full disks. On some, the files that a replica has set aside leave no room for its
+ * snapshot. It has to remove them, but not before a majority of the others can refill it. */
 #include "tests/sim/sim_cluster.h"
 
-#include "smr/memory/memory_base.h"
+void sim_room_fill(struct sim *sim, struct sim_node *node)
+{
+    bool only_low = sim_chance(sim, 400);
+    if (sim_base_is_sorted(node->dir.base) && !node->disk_full && sim_chance(sim, 300)) {
+        sim->happenings->disks_without_inodes++;
+        sim_note(sim, "%-4s ******** its disk runs out of inodes", node->name);
+        sim_base_set_space(node->dir.base, SIM_SPACE_NO_INODES);
+    } else {
+        sim->happenings->full_disks += !node->disk_full && !only_low;
+        sim->happenings->low_disks += only_low;
+        sim_node_set_full(sim, node, !only_low, true);
+    }
+}
 
 void sim_room_crowd(struct sim *sim, struct sim_node *node)
 {
     if (!sim_chance(sim, 700))
         return;
-    smr_memory_base_set_crowded(node->dir.base, true);
+    sim_base_set_crowded(node->dir.base, true);
     sim_note(sim, "%-4s ******** its old files leave no room for a snapshot", node->name);
 }
 
@@ -33,7 +45,7 @@ static void check_refill(const struct sim *sim, const struct sim_node *node)
 
 void sim_room_look(struct sim *sim, struct sim_node *node)
 {
-    if (!smr_memory_base_take_made_room(node->dir.base))
+    if (!sim_base_take_made_room(node->dir.base))
         return;
     check_refill(sim, node);
     sim->happenings->old_files_removed++;
@@ -43,7 +55,7 @@ void sim_room_look(struct sim *sim, struct sim_node *node)
 bool sim_room_look_at_guest(struct sim *sim, struct sim_node *node)
 {
     sim_room_look(sim, node);
-    if (!smr_memory_base_is_discarded(node->dir.base))
+    if (!sim_base_news(node->dir.base).is_discarded)
         return false;
     check_refill(sim, node);
     sim->happenings->bases_discarded++;

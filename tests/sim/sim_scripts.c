@@ -189,7 +189,7 @@ static bool damage_state(struct sim *sim)
     switch_off(sim, head);
     sim_note(sim, "%-4s ******** its base is damaged", head->name);
     head->dir.base_damaged = true;
-    sim_copy_drop_state(head);
+    sim_copy_drop_state(sim, head);
     return await_salvage(sim);
 }
 

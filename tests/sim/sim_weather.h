@@ -70,6 +70,7 @@ struct sim_weather {
     bool spreads_wrong_state;  /* in the end replicas copy a wrong state; likewise */
     bool diverges;             /* in the end a replica's state goes wrong (sim_copies.c) */
     bool has_small_limits;     /* so that a life of seconds reaches them */
+    bool has_sorted_files;     /* the bases are real (sim_base.h) */
     bool has_elastic_managers; /* even if their number never changes */
 };
 

@@ -7,7 +7,7 @@ enum { GARBAGE = 0x5a };
 
 static struct memory_file *find(struct memory_disk *self, uint64_t id)
 {
-    for (size_t i = 0; i < MEMORY_FILES_MAX; i++)
+    for (size_t i = 0; i <= self->places && i < MEMORY_FILES_MAX; i++)
         if (self->files[i].id == id)
             return &self->files[i];
     return NULL;
@@ -69,6 +69,7 @@ static enum wire_error create(void *disk, uint64_t id, int *handle)
     assert(file != NULL && find(self, id) == NULL);
     file->id = id;
     *handle = (int)(file - self->files);
+    self->places += file == self->files + self->places;
     return WIRE_OK;
 }
 
@@ -132,20 +133,34 @@ static void punch(void *disk, uint64_t id, uint64_t offset, uint64_t bytes)
         make_hole(self, file, at);
 }
 
-static enum wire_error commit(void *disk, struct sorted_list *list, struct span image)
+void memory_disk_flush_names(struct memory_disk *self)
 {
-    struct memory_disk *self = disk;
+    for (size_t i = 0; i < self->places; i++)
+        self->files[i].is_named = self->files[i].id != 0;
+}
+
+enum wire_error memory_disk_store(struct memory_disk *self, struct span list, struct span image)
+{
     if (!begin_write(self))
         return WIRE_FULL;
-    for (size_t i = 0; i < MEMORY_FILES_MAX; i++)
-        self->files[i].is_named = self->files[i].id != 0;
     wire_writer_clear(&self->list);
-    sorted_list_encode(list, &self->list);
+    wire_write_raw(&self->list, list);
     if (image.size > 0) {
         wire_writer_clear(&self->image);
         wire_write_raw(&self->image, image);
     }
     return WIRE_OK;
+}
+
+static enum wire_error commit(void *disk, struct sorted_list *list, struct span image)
+{
+    struct wire_writer bytes = {0};
+    sorted_list_encode(list, &bytes);
+    const enum wire_error error = memory_disk_store(disk, wire_writer_span(&bytes), image);
+    if (error == WIRE_OK)
+        memory_disk_flush_names(disk);
+    wire_writer_free(&bytes);
+    return error;
 }
 
 static void damaged(void *disk, enum sorted_table_name table)
@@ -179,7 +194,7 @@ struct memory_disk *memory_disk_new(uint64_t size)
 
 void memory_disk_free(struct memory_disk **self)
 {
-    for (size_t i = 0; i < MEMORY_FILES_MAX; i++)
+    for (size_t i = 0; i < (*self)->places; i++)
         if ((*self)->files[i].id != 0)
             memory_disk_remove(*self, &(*self)->files[i]);
     wire_writer_free(&(*self)->list);
@@ -207,23 +222,21 @@ static void copy_file(struct memory_disk *to, struct memory_file *copy,
 struct memory_disk *memory_disk_cut_power(const struct memory_disk *self, struct wire_random *dice)
 {
     struct memory_disk *left = memory_disk_new(self->size);
-    struct memory_file *copy = left->files;
     left->kept = self->kept;
     left->for_merges = self->for_merges;
     left->cannot_punch = self->cannot_punch;
     wire_write_raw(&left->list, wire_writer_span(&self->list));
     wire_write_raw(&left->image, wire_writer_span(&self->image));
-    for (const struct memory_file *file = self->files; file < self->files + MEMORY_FILES_MAX;
-         file++)
+    for (const struct memory_file *file = self->files; file < self->files + self->places; file++)
         if (file->id != 0 && (file->is_named || wire_random_below(dice, 2) == 0))
-            copy_file(left, copy++, file, dice);
+            copy_file(left, &left->files[left->places++], file, dice);
     return left;
 }
 
 size_t memory_disk_count(const struct memory_disk *self)
 {
     size_t count = 0;
-    for (size_t i = 0; i < MEMORY_FILES_MAX; i++)
+    for (size_t i = 0; i < self->places; i++)
         count += self->files[i].id != 0;
     return count;
 }

@@ -19,6 +19,7 @@ struct memory_file {
 
 struct memory_disk {
     struct memory_file files[MEMORY_FILES_MAX];
+    size_t places;            /* no later one of those was ever used */
     struct wire_writer list;  /* of the last commit */
     struct wire_writer image; /* likewise */
     uint64_t size;            /* of the disk */
@@ -34,11 +35,16 @@ struct memory_disk {
     unsigned damaged[SORTED_TABLES]; /* how often each was reported */
     void (*on_write)(
         struct memory_disk *self); /* is called before each of those calls; may be NULL */
+    void *owner;                   /* for on_write */
 };
 
 struct memory_disk *memory_disk_new(uint64_t size);
 void memory_disk_free(struct memory_disk **self);
 struct sorted_disk memory_disk_interface(struct memory_disk *self);
+
+/* The two halves of its `commit`. The second is one write. */
+void memory_disk_flush_names(struct memory_disk *self);
+enum wire_error memory_disk_store(struct memory_disk *self, struct span list, struct span image);
 
 /* Returns what a power cut now might leave. */
 struct memory_disk *memory_disk_cut_power(const struct memory_disk *self, struct wire_random *dice);
