@@ -202,8 +202,8 @@ static int take_inode(struct folder *self, const char *name)
     pthread_mutex_lock(&self->lock);
     errno = ENOSPC;
     while (!is_taken && self->inodes > 0) {
-        is_taken = renameat2(self->directory, inode_name(self->inodes - 1, spare), self->directory,
-                             name, RENAME_NOREPLACE) == 0;
+        is_taken = renameat(self->directory, inode_name(self->inodes - 1, spare), self->directory,
+                            name) == 0;
         if (!is_taken && errno != ENOENT)
             break;
         self->inodes--;
