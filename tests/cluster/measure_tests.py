@@ -138,7 +138,8 @@ def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(p
 
     def publish(spread, keyed_rate, measures=True):
         def cell(rate):
-            return rounds.median_run([rounds.add_up([scripted_turn(round(rate * share))]) for share in (1, 1, 1 + spread)])
+            runs = [rounds.add_up([scripted_turn(round(rate * share))]) for share in (1, 1, 1 + spread)]
+            return {**rounds.median_run(runs), "version": "1.2.3"}
         tool.json_of = lambda *_: {store: {point: cell(keyed_rate if "credentials" in store else 1000)
                                            for point, _ in tool.pages.point_names("acw")} for store in tool.pages.STORES}
         with contextlib.redirect_stderr(io.StringIO()) as said:
@@ -148,6 +149,7 @@ def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(p
     require("vary too much to show what" in publish(0.15, 1200), "noise is a headline")
     page = publish(0.15, 600)
     require("they answered 600 reads or 600 updates" in page, page)
+    require("| etcd 1.2.3 | asks a majority |" in page and "`--reads index`" in page, page)
     require("spread of 56.0 %" in publish(0.56, 600), "not refused")
     require("spread of 56.0 %" in publish(0, 600, measures=False), "the results are lost")
     require(read(place.path(tool.FRONT_PAGE)) == page, "a refused table changed the page")

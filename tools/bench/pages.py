@@ -17,11 +17,19 @@ CLIENTS = (1, 100)
 STORES = {  # as tools/rivals/run names them: as the pages do
     "madkv": "MadKV",
     "madkv-credentials": "with credentials",
+    "madkv-index": "with --reads index",
     "craft": "craft (libraft)",
     "etcd": "etcd",
     "zookeeper": "ZooKeeper",
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
+}
+PEERS = {  # on the front page: its name with a place for its version, and what its leader does for a read
+    "craft": ("craft (libraft {})", "writes to its log"),
+    "etcd": ("etcd {}", "asks a majority"),
+    "zookeeper": ("ZooKeeper {}", "runs `sync`, and asks nobody"),
+    "nats": ("NATS {} (no flush)", "asks nobody"),
+    "redis": ("Redis {} (one server)", "asks nobody"),
 }
 VARIANTS = {"madkv-builtin": "with `--peer_sockets builtin`", "madkv-1": "with 1 replica", "madkv-5": "with 5 replicas"}
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
@@ -134,7 +142,17 @@ def beside(stores: Results, other: str) -> str:
                     for key, name in point_names("acw"))
     ends = (f"{value:.1f} ({name} client{'' if name.endswith(' 1') else 's'})"
             for value, name in (ratios[0], ratios[-1]))
-    return f"| {STORES[other]} | {' | '.join(ends)} |"
+    name, read = PEERS[other]
+    return f"| {name.format(stores[other]['w100']['version'])} | {read} | {' | '.join(ends)} |"
+
+
+def like_etcd(stores: Results) -> str:
+    """Compares the reads of MadKV and etcd when both ask a majority."""
+    ours, theirs = stores["madkv-index"], stores["etcd"]
+    return ("MadKV's leader answers reads under a lease, and asks nobody. With `--reads index` it asks a majority, as "
+            f"etcd's does.\nIt then answered {rounded(ours['c100']['tput'])} reads a second to 100 clients, and etcd "
+            f"{rounded(theirs['c100']['tput'])}; to one client, {rounded(ours['c1']['tput'])} and "
+            f"{rounded(theirs['c1']['tput'])}.")
 
 
 def headline(stores: Results) -> str:
@@ -144,8 +162,9 @@ def headline(stores: Results) -> str:
             f"The runs' spread was {100 * max(map(cell_spread, (reads, updates))):.0f} %. {encryption(stores)}\n"
             f"Of the updates, 99 % took at most {rounded(updates['p99_us'] / 1000)} ms, and the longest "
             f"{longest_ms(updates)} ms. Replicas and clients shared one machine and one disk.\n\n"
-            "Below 1.0, MadKV loses:\n\n| MadKV's rate, divided by that of | at worst | at best |\n|---|---|---|\n" +
-            "\n".join(beside(stores, other) for other in STORES if not other.startswith("madkv")))
+            "The table divides MadKV's rate by that of each other store, so a ratio under 1 means that MadKV is "
+            "slower.\n\n| store | for a read, its leader | MadKV at worst | MadKV at best |\n|---|---|---|---|\n" +
+            "\n".join(beside(stores, other) for other in PEERS) + f"\n\n{like_etcd(stores)}")
 
 
 def run_seconds(cell: Results) -> str:
