@@ -5,7 +5,7 @@
  * their keys, and each checkpoint goes to both. Then steps compare every pair of the files with the tree.
  * At last one transaction stores the list of files, and from then on they are the state.
  *
- * Until that transaction nobody reads the files, and nothing on the disk names them. So after a crash, a
+ * Until that transaction no client reads the files, and nothing on the disk names them. So after a crash, a
  * full disk or a snapshot the tree is the state as before, and the conversion begins again. */
 #ifndef MADKV_ACTORS_CONVERSION_H
 #define MADKV_ACTORS_CONVERSION_H

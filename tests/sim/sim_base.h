@@ -19,6 +19,7 @@ enum sim_space {
 
 /* A real process would have ended at that point, so this one must end before its step has effects. */
 struct sim_base_news {
+    const char *why;     /* it is lost, in words; may be NULL */
     bool is_lost;        /* it has read damage, or ... */
     bool is_discarded;   /* ... has removed its state for a snapshot */
     bool has_lost_power; /* amid its writes */

@@ -70,6 +70,7 @@ static struct smr_base open_on(struct sim_files *self, struct memory_disk *disk)
     files_set_expiry_of(&self->files, kv_value_expiry);
     if (open_list(self) != WIRE_OK) {
         self->news.is_lost = true;
+        self->news.why = "its files cannot be opened";
         wire_writer_clear(&disk->list);
         wire_writer_clear(&disk->image);
         open_list(self);
@@ -103,6 +104,7 @@ struct smr_base sim_files_new(struct sim *sim, const struct sim_files *from)
     self->dice.state = sim_draw(sim, "disks of sorted files", UINT64_MAX) + sim->disks_made++;
     self->dice.state = wire_random_next(&self->dice);
     self->no_room_since = WIRE_NEVER;
+    self->has_flipped_bit = from != NULL && from->has_flipped_bit;
     pthread_mutex_init(&self->common.read_lock, NULL);
     struct memory_disk *disk =
         from != NULL ? memory_disk_cut_power(from->disk, &self->dice) : memory_disk_new(UINT64_MAX);
@@ -151,6 +153,7 @@ bool sim_files_damage(struct sim_files *self, unsigned place)
     for (; at >= file->bytes.size; file++)
         at -= file->bytes.size;
     file->bytes.data[at] ^= (uint8_t)(1U << wire_random_below(&self->dice, 8));
+    self->has_flipped_bit = true;
     self->sim->happenings->bits_flipped_in_files++;
     return true;
 }

@@ -32,7 +32,9 @@ struct sim_files {
     unsigned writes_left;     /* the power fails before the last of them; 0: it does not */
     struct memory_disk *left; /* what that power cut has left, or NULL */
     bool is_image_damaged;
+    bool has_flipped_bit;
     struct sim_base_news news;
+    char why[200]; /* for news.why */
 };
 
 /* from: the new disk holds what a power cut would leave of that one; NULL: it is empty. */

@@ -1,8 +1,9 @@
 /* The disk below the sorted files of a simulated node: how much room it has, and its faults.
  *
- * Other programs decide the free space, since the files are tiny. They take at once what the store
- * frees. A full disk is one of three kinds, each as likely: the reserve serves the store's writes; the
- * reserve is used up; or the reserve is hollow, as on a file system that copies on write. */
+ * Other programs decide the free space, since the files are tiny. On a full disk the store has only its
+ * reserve, which its writes use up and its merges refill. A full disk is one of four kinds, each as
+ * likely. The reserve is whole; it is used up; it is hollow, as on a file system that copies on write;
+ * or it is within a few kilobytes of what the store keeps back for merges or for deletes. */
 #include "actors/os/crash.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_files.h"
@@ -11,9 +12,12 @@
 #define LOW_BYTES (STORE_LOW_BYTES - STORE_START_BYTES)
 
 enum {
-    INODES_MAX = 40,       /* that are left when they run out */
-    HOLLOW_WRITES_MAX = 8, /* that a hollow reserve still takes */
+    INODES_MAX = 40,        /* that are left when they run out */
+    HOLLOW_WRITES_MAX = 8,  /* that a hollow reserve still takes */
+    TIGHT_BYTES_MAX = 4000, /* that a tight reserve still takes */
 };
+
+enum full_disk { WHOLE, USED_UP, HOLLOW, TIGHT, FULL_DISKS };
 
 /* --- the space -------------------------------------------------------------------------------- */
 
@@ -25,17 +29,37 @@ static void note_room(struct sim_files *self)
         has_none ? wire_time_min(self->no_room_since, self->sim->now) : WIRE_NEVER;
 }
 
+/* It asks the store what that keeps back, so the next few writes cross one of its thresholds. */
+static void make_tight(struct sim_files *self)
+{
+    const enum sorted_need need =
+        wire_random_below(&self->dice, 2) == 0 ? SORTED_CHECKPOINT : SORTED_MERGE;
+    const uint64_t room = files_room_for(&self->files, need);
+    const uint64_t left = wire_random_below(&self->dice, TIGHT_BYTES_MAX);
+    if (room > left && room <= self->reserved)
+        self->reserved -= room - left;
+}
+
+/* The store puts freed bytes into its reserve before another program finds them. */
+static void note_freed(struct sim_files *self, uint64_t used_before)
+{
+    if (self->space == SIM_SPACE_NONE && self->reserved > 0)
+        self->reserved += used_before - self->disk->used;
+}
+
 void sim_files_set_space(struct sim_files *self, enum sim_space space)
 {
     struct memory_disk *disk = self->disk;
     if (space == self->space)
         return;
-    const uint64_t kind = wire_random_below(&self->dice, 3);
+    const enum full_disk kind = (enum full_disk)wire_random_below(&self->dice, FULL_DISKS);
     self->space = space;
-    self->is_hollow = space == SIM_SPACE_NONE && kind == 0;
-    if (space == SIM_SPACE_NONE && kind == 1)
+    self->is_hollow = space == SIM_SPACE_NONE && kind == HOLLOW;
+    if (space == SIM_SPACE_NONE && kind == USED_UP)
         self->reserved = 0;
-    self->inodes = kind == 0 ? 0 : (unsigned)wire_random_below(&self->dice, INODES_MAX);
+    if (space == SIM_SPACE_NONE && kind == TIGHT)
+        make_tight(self);
+    self->inodes = kind == USED_UP ? 0 : (unsigned)wire_random_below(&self->dice, INODES_MAX);
     disk->fails_from = disk->writes + wire_random_below(&self->dice, HOLLOW_WRITES_MAX);
     disk->fails_until = self->is_hollow ? UINT64_MAX : 0;
     note_room(self);
@@ -132,14 +156,18 @@ static void unmap(void *files, struct span bytes)
 
 static void punch(void *files, uint64_t id, uint64_t offset, uint64_t bytes)
 {
-    const struct sim_files *self = files;
+    struct sim_files *self = files;
+    const uint64_t used = self->disk->used;
     self->plain.ops->punch(self->disk, id, offset, bytes);
+    note_freed(self, used);
 }
 
 static void remove_file(void *files, uint64_t id, bool keeps_inode)
 {
     struct sim_files *self = files;
+    const uint64_t used = self->disk->used;
     self->plain.ops->remove(self->disk, id);
+    note_freed(self, used);
     self->inodes += keeps_inode;
     note_room(self);
 }
@@ -204,8 +232,19 @@ static void discard(void *files, bool keeps_state)
 
 static void damaged(void *files, const char *part, const char *what)
 {
-    (void)part, (void)what;
-    ((struct sim_files *)files)->news.is_lost = true;
+    struct sim_files *self = files;
+    (void)part;
+    if (!self->news.is_lost)
+        self->news.why = strncpy(self->why, what, sizeof self->why - 1);
+    self->news.is_lost = true;
+}
+
+/* The store would build it again, and so hide the bug that made it wrong. */
+static void note_lost_index(void *files)
+{
+    const struct sim_files *self = files;
+    if (!self->has_flipped_bit && !self->news.is_lost)
+        sim_fail(self->sim, "sorted files give up their expiry index, though no bit has flipped");
 }
 
 /* --- what only a real disk needs -------------------------------------------------------------- */
@@ -255,5 +294,5 @@ const struct files_disk_ops sim_files_disk_ops = {
     .tidy = tidy,
     .discard = discard,
     .damaged = damaged,
-    .note_lost_index = tell_nobody,
+    .note_lost_index = note_lost_index,
 };

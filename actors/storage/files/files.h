@@ -6,7 +6,7 @@
  *
  * Its invariants, which assertions name by their numbers:
  *
- * 1. Until the files are the state, nobody reads them, and the disk stores no list of them.
+ * 1. Until the files are the state, only the conversion reads them, and no list of them is stored.
  * 2. The disk stores one list at a time, and each has a higher number than the last.
  * 3. A stored list names only files whose bytes and names are durable. The simulator and the tests
  *    of power cuts check this one.
@@ -32,7 +32,7 @@ struct files {
     atomic_bool is_state;                    /* false while a conversion fills the files */
     /* read_lock guards the next six. */
     struct sorted_list *current;    /* what readers see */
-    struct sorted_list *committing; /* what LMDB may hold already, or NULL */
+    struct sorted_list *committing; /* what the disk may hold already, or NULL */
     struct sorted_waste waste;      /* of the applier's scans */
     unsigned short_reads;           /* the applier's writes and scans while memory was short */
     bool lacks_inodes;              /* the applier has logged that the disk does */

@@ -188,7 +188,7 @@ void *files_view_open(void *store)
         self->committing != NULL && self->committing->facts.sequence == sequence;
     view->list = is_committed ? self->committing : self->current;
     if (view->list->facts.sequence != sequence) /* invariant 4 */
-        self->disk.ops->damaged(self->disk.self, "state/data.mdb",
+        self->disk.ops->damaged(self->disk.self, "state",
                                 "it has another list of files than was written");
     atomic_fetch_add(&view->list->readers, 1);
     atomic_fetch_add(&self->views, 1);
