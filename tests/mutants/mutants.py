@@ -771,7 +771,7 @@ MUTANTS = [
     ("store: one flush for the tables", "actors/storage/lmdb/database.c",
      "        return mdb_env_sync(env, 1) != 0 ? EIO : 0;", "        return 0;", "store-lives"),
     ("store: a file of which a flush failed is used on", "actors/storage/log/store_open.c",
-     ".is_due = store->past.log_failed", ".is_due = false", "store-lives"),
+     ".is_due = store->past.log_failed", ".is_due = false", "unit-journal"),
     ("new log's name not durable", "actors/storage/lmdb/database.c",
      "        code = wire_flush_directory(directory);\n    if (code == 0)\n        return database_reopen(",
      "        ;\n    if (code == 0)\n        return database_reopen(", "store-lives"),

@@ -34,6 +34,7 @@ enum {
     JOURNAL_BYTES = 60000, /* some commits do not fit */
     MOMENTS_SOON = 25,    /* a life that ends while it is opened or right after */
     MOMENTS_LATE = 400,   /* any other */
+    MOMENTS_OF_PATH = 8,  /* the first life also flushes the directories above its own */
     SHORT_RUNS = 400,     /* before the long one ... */
     SHORT_RUN = 5,        /* ... of so many lives */
     COMMITS_A_WIPE = 300, /* or when the slots run out */
@@ -223,7 +224,7 @@ static struct frail_disk_fate draw_fate(uint64_t seed, uint64_t life)
                                    .power = spell ? life > 0 : !one_in(4),
                                    .fails = !spell && one_in(3)};
     if (spell && life < SPELL - 1)
-        fate.moments += MOMENTS_SOON;
+        fate.moments += MOMENTS_SOON + (life == 0 ? MOMENTS_OF_PATH : 0);
     if (spell && (life == 1 || life == 2))
         fate.fails_at = 2 + below(2);
     return fate;
