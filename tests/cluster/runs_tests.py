@@ -1,5 +1,6 @@
 """A large state, whose checkpoints are sorted runs: it survives power loss, and every tool reads all of it."""
 
+import contextlib
 import random
 
 import pytest
@@ -11,7 +12,7 @@ from harness import run
 from nodes import IN_LMDB, come_back, upgrade, wait_end
 from space_tests import bad_disks
 from lab import cluster as local
-from lab.checks import Place, end, figure, kill, require, wait_level
+from lab.checks import Place, end, figure, kill, require, wait_level, wait_until
 from lab.orders import order_checkpoint
 from lab.processes import running
 
@@ -48,6 +49,21 @@ class Writer:
         require(found == self.pairs, f"{what} has other pairs")
 
 
+@contextlib.contextmanager
+def load_until_server_ends(cluster, text):
+    """Repeats the load until s0.0 has ended, and gives the last loader. One load may make no merge due."""
+    for _ in range(10):
+        text.seek(0)
+        with running(cluster.command("madkv-client", "load"), stdin=text) as loader:
+            wait_until("the load or the server has ended",
+                       lambda it=loader: it.poll() is not None or not cluster.is_running("s0.0"), 120)
+            if not cluster.is_running("s0.0"):
+                yield loader
+                return
+            require(loader.returncode == 0, "the load failed")
+    require(False, "the server has not reached its crash point in ten loads")
+
+
 @pytest.mark.parametrize("env", [{}, IN_LMDB], ids=["sorted", "lmdb"])
 def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place, env: dict[str, str]) -> None:
     """The replica is alone, so no peer can make up for what it loses."""
@@ -62,8 +78,7 @@ def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place, env: d
             cluster.restart("s0.0", env={"MADKV_CRASH_AT": point})
             with open(place.path("pairs"), "w+", encoding="ascii") as text:
                 text.write("".join(writer.draw(len(half), half).removesuffix("STOP\n") for _ in range(4)) + "STOP\n")
-                text.seek(0)
-                with running(cluster.command("madkv-client", "load"), stdin=text) as loader:
+                with load_until_server_ends(cluster, text) as loader:
                     wait_end(cluster, "s0.0", -9)
                     disks.lose_power("s0.0", writer.random)
                     run("madkv-inspect", [cluster.data_path("s0.0")]).succeeded()
