@@ -27,9 +27,9 @@ STORES = {  # as tools/rivals/run names them: as the pages do
 PEERS = {  # on the front page: its name with a place for its version, and what its leader does for a read
     "craft": ("craft (libraft {})", "writes to its log"),
     "etcd": ("etcd {}", "asks a majority"),
-    "zookeeper": ("ZooKeeper {}", "runs `sync`, and asks nobody"),
-    "nats": ("NATS {} (no flush)", "asks nobody"),
-    "redis": ("Redis {} (one server)", "asks nobody"),
+    "zookeeper": ("ZooKeeper {}", "runs `sync`, and asks no other replica"),
+    "nats": ("NATS {} (no flush)", "asks no other replica"),
+    "redis": ("Redis {} (one server)", "asks no other replica"),
 }
 VARIANTS = {"madkv-builtin": "with `--peer_sockets builtin`", "madkv-1": "with 1 replica", "madkv-5": "with 5 replicas"}
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
@@ -149,8 +149,9 @@ def beside(stores: Results, other: str) -> str:
 def like_etcd(stores: Results) -> str:
     """Compares the reads of MadKV and etcd when both ask a majority."""
     ours, theirs = stores["madkv-index"], stores["etcd"]
-    return ("MadKV's leader answers reads under a lease, and asks nobody. With `--reads index` it asks a majority, as "
-            f"etcd's does.\nIt then answered {rounded(ours['c100']['tput'])} reads a second to 100 clients, and etcd "
+    return ("MadKV's leader answers reads under a lease, and asks no other replica. "
+            "With `--reads index` it asks a majority, as etcd's does.\n"
+            f"It then answered {rounded(ours['c100']['tput'])} reads a second to 100 clients, and etcd "
             f"{rounded(theirs['c100']['tput'])}; to one client, {rounded(ours['c1']['tput'])} and "
             f"{rounded(theirs['c1']['tput'])}.")
 
