@@ -148,7 +148,7 @@ static void ask_peers(void)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX] = {NULL};
     for (wire_replica i = 0; i < joiner.seats; i++)
-        addresses[i] = joiner_peer_address(&joiner, i);
+        addresses[i] = (joiner.asked >> i & 1) != 0 ? joiner_peer_address(&joiner, i) : "";
     client_status_many(addresses, joiner.seats, JOIN_STATUS_MS, joiner.result.peers);
 }
 

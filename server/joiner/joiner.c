@@ -232,13 +232,22 @@ static enum join_task accept_loss(struct joiner *self)
     return take_birth(self);
 }
 
+/* A first disk needs no peer, but it takes their format. Only a seat with a disk can answer. */
+static enum join_task ask_for_format(struct joiner *self)
+{
+    self->asked = 0;
+    for (wire_replica i = 0; i < self->seats && i < self->shape.map.server_rf; i++)
+        self->asked |= (unsigned)join_has_disk_in(self, i) << i;
+    return self->asked == 0 ? take_birth(self) : then(self, JOIN_ASK_PEERS, catch_up);
+}
+
 static enum join_task judge_seat(struct joiner *self)
 {
     const struct wire_electorate *electorate = &self->plan.electorate;
     if (!take_plan(self))
         return JOIN_REFUSE;
     if (!join_had_disk(self))
-        return take_birth(self);
+        return ask_for_format(self);
     if (wire_plan_is_only_voter(&self->plan, self->flags.replica))
         return accept_loss(self);
     if (self->seats > self->shape.map.server_rf) /* the group has grown since the shape was read */
@@ -252,6 +261,7 @@ static enum join_task judge_seat(struct joiner *self)
                      electorate->before, electorate->voters);
         self->said_changing = true;
     }
+    self->asked = (1U << self->seats) - 1;
     return then(self, JOIN_ASK_PEERS, count_peers);
 }
 
@@ -421,14 +431,15 @@ static bool has_sorted_peer(const struct joiner *self)
 }
 
 /* The directory first gets its group's format, so that the snapshot needs no conversion.
- * A disk that went back catches up later: as a guest it could not answer peers that go back next. */
+ * A first disk catches up later, since it replaces none. So does a disk that went back: as a guest
+ * it could not answer peers that go back next. */
 static enum join_task catch_up(struct joiner *self)
 {
     if (self->identity.format < WIRE_RECORD_FORMAT_SORTED && has_sorted_peer(self)) {
         wire_identity_raise_format(&self->identity, WIRE_RECORD_FORMAT_SORTED);
         return then(self, JOIN_PUT_IDENTITY, catch_up);
     }
-    return self->has_caught_up || self->marks.has_gone_back
+    return self->has_caught_up || self->marks.has_gone_back || !join_had_disk(self)
                ? take_birth(self)
                : then(self, JOIN_CATCH_UP, end_catching_up);
 }

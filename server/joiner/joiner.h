@@ -5,6 +5,7 @@
  *     check flags, ports and addresses           likewise
  *     empty a directory of an earlier            it holds no keys: its partition gave all hash
  *     incarnation (wire/kv/lifecycle.h)          slots away before it began anew
+ *     take the record format of the peers        so that a snapshot goes into sorted files
  *     if the seat had another disk: wait until   so that a disk which is still needed is not put
  *     the group can do without that one, and     out of date
  *     fetch the group's state (guest.h)
@@ -41,7 +42,7 @@ enum join_task {
     JOIN_READ_SHAPE,    /* within timeout_ms -> error, shape */
     JOIN_READ_PLAN,     /* likewise -> error, plan */
     JOIN_REGISTER,      /* send `call`, however long that takes -> error, verdict */
-    JOIN_ASK_PEERS,     /* STATUS of the first `seats` replicas -> peers */
+    JOIN_ASK_PEERS,     /* STATUS of the replicas in `asked` -> peers */
     JOIN_FIND_SELF,     /* does `listed` lead to this process? -> is_here */
     JOIN_CHECK_ADDRESS, /* end the process if clients would not find it */
     JOIN_CHECK_PEERS,   /* end it if the flags have a wrong address for a peer not in `up` */
@@ -92,7 +93,8 @@ struct joiner {
     const char *listed;      /* where it sends this seat's clients; NULL: the seat is not in use */
     int64_t timeout_ms;      /* below 0: none */
     uint8_t seats;           /* that a new disk has to ask */
-    unsigned up;             /* a bit for each of them that answered */
+    unsigned asked;          /* a bit for each of them that may answer ... */
+    unsigned up;             /* ... and for each that did */
     struct wire_map_call call; /* of REGISTER */
     enum wire_exit status;     /* of REFUSE */
     struct buf *refusal;       /* likewise: the line */

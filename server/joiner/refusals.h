@@ -21,17 +21,27 @@ bool join_refuses_old_disk(struct joiner *self);
 bool join_refuses_loss(struct joiner *self);
 
 /* Returns the disk that the managers know for the seat, which must be in use. */
-static inline struct wire_birth join_registered(const struct joiner *self)
+static inline struct wire_birth join_registered_in(const struct joiner *self, wire_replica seat)
 {
     const struct wire_map *map = &self->shape.map;
-    assert(wire_map_has(map, self->flags.partition, self->flags.replica));
-    return map->servers[self->flags.partition * map->server_rf + self->flags.replica].birth;
+    assert(wire_map_has(map, self->flags.partition, seat));
+    return map->servers[self->flags.partition * map->server_rf + seat].birth;
+}
+
+static inline struct wire_birth join_registered(const struct joiner *self)
+{
+    return join_registered_in(self, self->flags.replica);
 }
 
 /* Returns true if that disk is of the present incarnation. */
+static inline bool join_has_disk_in(const struct joiner *self, wire_replica seat)
+{
+    return join_registered_in(self, seat).generation > self->shape.bygone[self->flags.partition];
+}
+
 static inline bool join_had_disk(const struct joiner *self)
 {
-    return join_registered(self).generation > self->shape.bygone[self->flags.partition];
+    return join_has_disk_in(self, self->flags.replica);
 }
 
 static inline const char *join_path(const struct joiner *self)

@@ -14,6 +14,7 @@ from harness import IS_NIGHTLY, SEED, in_own_network, run
 from nodes import IN_LMDB, come_back, die_at, is_sorted, lose_disk, sorted_files, upgrade, wait_end, wait_sorted
 from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11
 from repair_tests import KEY, VALUE, damage
+from resize_tests import resize
 from runs_tests import PAIRS, Writer
 from space_tests import bad_disks
 from lab.checks import Place, end, figure, require, wait_level, wait_until
@@ -70,6 +71,22 @@ def test_replica_without_room_stays_as_it_is_and_says_so(place: Place) -> None:
         wait_level(cluster, "s0")
         require("installed the snapshot" in cluster.log("s0.1") and cluster.log("s0.1").count("converting") == 1,
                 "the snapshot has not gone straight into sorted files")
+        admin(cluster.manager_addrs, "verify")
+        writer.require_all_in(dump(cluster.manager_addrs), "the dump")
+
+
+def test_added_replica_fetches_its_snapshot_into_sorted_files(place: Place) -> None:
+    """A conversion would need the state's size on the disk once more, while the replica is still behind."""
+    with place.cluster(1, 1, 1, server_args=[*SMALL, "--allow_admin"], manager_args=["--allow_admin"]) as cluster:
+        writer = Writer(cluster)
+        writer.write(PAIRS)
+        wait_until("cut", lambda: figure(cluster, "s0.0", "acceptor.cut_slot") > 0)
+        resize(cluster, 3)
+        wait_level(cluster, "s0")
+        for name in ("s0.1", "s0.2"):
+            log = cluster.log(name)
+            require("installed the snapshot" in log and "converting" not in log and is_sorted(cluster, name),
+                    f"the snapshot of {name} has not gone straight into sorted files: {log}")
         admin(cluster.manager_addrs, "verify")
         writer.require_all_in(dump(cluster.manager_addrs), "the dump")
 

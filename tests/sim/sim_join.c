@@ -121,8 +121,9 @@ static void ask_peers(struct sim_join *self)
     self->awaited = 0;
     for (wire_replica i = 0; i < self->joiner.seats; i++) {
         self->joiner.result.peers[i].error = WIRE_FAILED;
-        self->awaited |=
-            (unsigned)send_to(self, (struct client_endpoint){self->node->group, i}, &ask) << i;
+        if ((self->joiner.asked >> i & 1) != 0 &&
+            send_to(self, (struct client_endpoint){self->node->group, i}, &ask))
+            self->awaited |= 1U << i;
     }
     self->ends_at = clock_of(self) + JOIN_STATUS_MS * WIRE_MS;
 }

@@ -112,6 +112,22 @@ TEST(test_disk_that_waits_for_its_peers_joins_their_next_incarnation)
     ck_assert(joiner.identity.incarnation == 1 && joiner.call.incarnation == 1);
 }
 
+TEST_LOOP(test_first_disk_takes_the_format_that_its_group_uses, 0, 3)
+{
+    enum { SORTED, WITHHELD, SILENT };
+    struct client_status *peer = &joiner.result.peers[1];
+    begin(3, "d");
+    servers[4].birth = (struct wire_birth){1, 9};
+    peer->error = _i == SILENT ? WIRE_FAILED : WIRE_OK;
+    peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
+    wire_figure_number(&peer->figures, "applier.features",
+                       _i == WITHHELD ? WIRE_FEATURES_FORMAT_10 : WIRE_FEATURES_KNOWN);
+    ck_assert_int_eq(run(), JOIN_SERVE);
+    ck_assert_uint_eq(joiner.asked, 1U << 1);
+    ck_assert((joiner.identity.format == WIRE_RECORD_FORMAT_SORTED) == (_i == SORTED));
+    ck_assert(joiner.state.admitted && !joiner.has_caught_up);
+}
+
 /* Any other empty directory may be a volume that was not mounted. */
 TEST_LOOP(test_disk_that_went_back_does_not_wait_for_outdated_peers_that_wait_for_it, 0, 2)
 {
