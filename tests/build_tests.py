@@ -51,4 +51,5 @@ def test_debian_image_and_released_package_are_built():
     """For the tests under real systemd."""
     with packages_locked():
         debian_machines.prepare()
-    debian_machines.released_package(releases.BEFORE_UPGRADE_PAGE)
+    for release in (releases.FORMAT_11, releases.NEWEST):
+        debian_machines.released_package(release)

@@ -22,7 +22,6 @@ ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FO
 NEWEST = revisions.NEWEST
 # CI builds these. Only the programs of format 11 show the conversion to sorted files, and the way back from before it.
 IN_CI = (FORMAT_11, NEWEST)
-BEFORE_UPGRADE_PAGE = FORMAT_11   # the release at which the steps of tools/docs/upgrading.md begin
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 
 

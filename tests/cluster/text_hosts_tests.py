@@ -125,24 +125,45 @@ def test_pages_restart_and_resize_by_hand(place):
         reader.type("madkv-admin topology | grep 10.0.0.4:3778")
 
 
+def reader_with_packages(place, machines):
+    """Puts the packages where the upgrade page expects them. Returns the reader, and the page's numbered headings."""
+    for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
+        os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
+        shutil.copy(package, folder)
+    return Reader(machines), [heading for heading in sections("upgrading.md") if re.match(r"\d\. ", heading)]
+
+
+@pytest.mark.long
+@on_debian
+def test_pages_upgrade_a_release_with_fewer_features_under_real_systemd(place):
+    """Under load, with one way back."""
+    with DebianMachines(place, "abc", released_package(releases.FORMAT_11)) as machines:
+        reader, (first, trial, rest) = reader_with_packages(place, machines)
+        with machines.loaded():
+            reader.follow("upgrading.md", first, "Keep the way back open", trial)
+            reader.require_well("older_version", "way_back_open")
+            reader.follow("upgrading.md", rest)
+            reader.require_well("way_back_open")
+            reader.follow("upgrading.md", "Going back to 0.5.0")
+            reader.require_well()
+            reader.follow("upgrading.md", "Keep the way back open", trial, rest, "Finish")
+        reader.require_well()
+
+
 @pytest.mark.long
 @on_debian
 def test_pages_upgrade_the_last_release_under_real_systemd(place):
     """Under load, with one way back. Then the pages that need systemd, or touch its directories, follow."""
-    with DebianMachines(place, "abc", released_package(releases.BEFORE_UPGRADE_PAGE)) as machines:
-        for name, package in (("old", machines.package), ("new", place.path(PACKAGE))):
-            os.mkdir(folder := os.path.join(os.path.dirname(machines.file), name))
-            shutil.copy(package, folder)
-        reader = Reader(machines)
-        first, *trial, rest, last = [heading for heading in sections("upgrading.md") if re.match(r"\d\. ", heading)]
+    with DebianMachines(place, "abc", released_package(releases.NEWEST)) as machines:
+        reader, (first, trial, rest) = reader_with_packages(place, machines)
         with machines.loaded():
-            reader.follow("upgrading.md", first, *trial)
-            reader.require_well("older_version", "way_back_open")
+            reader.follow("upgrading.md", first, trial)
+            reader.require_well("older_version")
             reader.follow("upgrading.md", rest)
-            reader.require_well("way_back_open")
+            reader.require_well()
             reader.follow("upgrading.md", "Going back")
             reader.require_well()
-            reader.follow("upgrading.md", *trial, rest, last)
+            reader.follow("upgrading.md", trial, rest)
         reader.require_well()
         reader.follow("credentials.md")
         reader.follow("4-running.md", "Metrics and alerts")

@@ -52,8 +52,8 @@ def wait_notices(cluster: local.Cluster, *expected: str) -> None:
 @pytest.mark.parametrize("release", NAMES)
 def test_whole_cluster_goes_back_under_load(place: Place, release: str, protocol: str) -> None:
     """No call fails. The release then obeys a change of the clients, and restores a backup, that this version made.
-    A node ignores the name of its own release, and then `status` has no notice."""
-    expected = () if NAMES[release] == own_release() else ("way_back_open",)
+    A node ignores a release that has all its features, and then `status` has no notice."""
+    expected = () if FEATURES[release] == ALL_FEATURES else ("way_back_open",)
     released, keys, backup = releases.programs(release), make_keys(place), place.path("backup")
     with cluster_with_copy(place, keys, partitions=1, protocol=protocol, build=released) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]

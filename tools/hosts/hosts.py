@@ -17,7 +17,7 @@ from layout import (MANAGERS, MULTIPAXOS, PROTOCOLS, Founding, Place, Places, gr
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
 TREE, SYSTEMD = "tree", "systemd"
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")   # WIRE_RELEASES of wire/log/feature.h
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")   # WIRE_RELEASES of wire/log/feature.h
 # The words that each setting takes; none: any value.
 SETTINGS = {"tree": (), "data": (), "far_ms": (), "keys": (), "run": (TREE, SYSTEMD), "protocol": PROTOCOLS,
             "key_tags": ("on", "off"), "founded": (), "compatible_with": RELEASES}

@@ -82,6 +82,8 @@ enum {
                               WIRE_FEATURE_RANGES | WIRE_FEATURE_HOT_KEYS,
     /* Commit 8f2b7e6. */
     WIRE_FEATURES_FORMAT_11 = WIRE_FEATURES_FORMAT_10 | WIRE_FEATURE_ONLY_VOTER,
+    /* Commit 7ad9697. */
+    WIRE_FEATURES_FORMAT_12 = WIRE_FEATURES_FORMAT_11 | WIRE_FEATURE_SORTED,
 };
 
 /* These only say which messages a program understands. No USE names them. */
@@ -93,7 +95,8 @@ enum { WIRE_FEATURES_OF_MESSAGES = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT };
     X("0.2.0", WIRE_FEATURES_FORMAT_8)                                                             \
     X("0.3.0", WIRE_FEATURES_FORMAT_9)                                                             \
     X("0.4.0", WIRE_FEATURES_FORMAT_10)                                                            \
-    X("0.5.0", WIRE_FEATURES_FORMAT_11)
+    X("0.5.0", WIRE_FEATURES_FORMAT_11)                                                            \
+    X("0.6.0", WIRE_FEATURES_FORMAT_12)
 
 /* Returns the features that a replica withholds to stay compatible with a release that has these. */
 static inline uint64_t wire_features_after(uint64_t release)
