@@ -271,9 +271,10 @@ def test_report_names_a_cause_only_if_the_figures_bear_it_out(place):
 
 def test_report_says_if_other_programs_kept_the_machine_busy(place):
     can(place)
-    require("other programs kept up to 1.1 cores busy" in (text := written(place)), text)
-    for rf in (1, 5):
-        put_log(place, f"bench/bench-30-a-{rf}.log", bench_text(30, "a", rf).replace("cpu_ms 4000", "cpu_ms 8000"))
+    told = r"5,000 operations\. In \d+ of these \d+ runs, other programs kept up to 1\.1 cores busy.*\n\n\| "
+    require(len(re.findall(told, text := written(place))) == 2 and "may show another limit" in text, text)
+    for name in os.listdir(place.path("logs/bench")):
+        put_log(place, f"bench/{name}", read(place.path(f"logs/bench/{name}")).replace("cpu_ms 4000", "cpu_ms 8000"))
     require("other programs" not in (text := written(place)), text)
 
 
@@ -283,9 +284,9 @@ def test_report_names_the_limit_that_the_counts_show(place):
     for figure, named in (("busiest_thread_us", "one thread of a server"), ("round_us", "the log")):
         put_log(place, "bench/bench-30-a-5.log", re.sub(
             rf"\b{figure} \d+", f"{figure} 4900000", bench_text(30, "a", 5).replace("percent 97", "percent 40")))
-        require(f"The limit is (at rf 1) processor time and (at rf 5) {named}," in (text := written(place)), text)
+        require(f"The limit is processor time at rf 1, and {named} at rf 5," in (text := written(place)), text)
     put_log(place, "bench/bench-30-a-5.log", re.sub(r"round_us \d+", "round_us 4900000", bench_text(30, "a", 5)))
-    require("The limit is processor time and (at rf 5) the log," in (text := written(place)), text)
+    require("is processor time at rf 1, and processor time and the log at rf 5," in (text := written(place)), text)
     for rf in (1, 5):
         put_log(place, f"bench/bench-30-a-{rf}.log", re.sub(r"[\d.]+ ops/sec", "40000 ops/sec", bench_text(30, "a", rf)))
     require(explained(text := written(place))["The end"] == "rising", text)
@@ -307,6 +308,21 @@ def test_report_keeps_the_comments_of_people(place):
     write(path, damaged := text.replace("<!-- end of comment -->", "", 1))
     said, text = report(place, "--no-plots", status=EXIT_FAILED)
     require(text == damaged and "stays as it is" in said, said)
+
+
+def test_report_loses_no_letter_of_what_windows_saved(place, monkeypatch):
+    """Neither of a comment nor of a name. It cannot know an encoding of one byte a letter, so it refuses that."""
+    can(place)
+    monkeypatch.setattr(document, "MEMBERS_FILE", write(place.path("members.md"), "Jörg\n"))
+    text = re.sub(r"> \*\*Your comment.*", "Jörg’s\nwords", written(place), count=1)
+    for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "cp1252"):
+        for name, words in (("members.md", "Jörg\n"), ("report/proj3.md", text)):
+            with open(place.path(name), "w", encoding=encoding, newline="\r\n") as file:
+                file.write(words)
+        require(encoding == "cp1252" or written(place) == text, f"saved as {encoding}, the report has changed")
+    said, _ = report(place, "--no-plots", status=EXIT_FAILED)
+    with open(place.path("report/proj3.md"), encoding="cp1252") as file:
+        require("proj3.md:3: byte 0xF6" in said and file.read() == text, said)
 
 
 # Operations a second that were measured on two slow cores, by workload, replicas and clients.

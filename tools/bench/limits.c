@@ -277,6 +277,12 @@ int main(int argc, char **argv)
 {
     char directory[PATH_BYTES - 64], path[PATH_BYTES];
     bool json = argc > 1 && strcmp(argv[1], "--json") == 0;
+    if (argc == 2 && strcmp(argv[1], "--help") == 0) {
+        puts("usage: madkv-limits [--json] [DIRECTORY]\n\n"
+             "Measure how many flushes, LMDB commits and ZeroMQ round trips this machine makes a second.\n"
+             "It writes its files below DIRECTORY, or below /tmp, and removes them.");
+        return 0;
+    }
     if (argc > 2 + json || (argc > 1 + json && argv[1 + json][0] == '-')) {
         fprintf(stderr, "madkv-limits: given '%s', expected [--json] [DIRECTORY]\n",
                 argv[argc - 1]);

@@ -132,8 +132,9 @@ def encryption(stores: Results) -> str:
         return f"With encryption every rate was lower, by {min(costs):.0f} to {max(costs):.0f} %."
     if not rates:
         return "They vary too much to show what encryption costs."
-    rest = "; the other rate varies too much to show a cost" if len(rates) == 1 else ""
-    return f"With encryption they answered {' or '.join(rates)}{rest}."
+    rest = "".join(f"; the {WORKLOADS[point[0]]} vary too much to show its cost" for point in ("c100", "w100")
+                   if not differ(plain[point], keyed[point], stores))
+    return f"With encryption the replicas answered {' or '.join(rates)}{rest}."
 
 
 def beside(stores: Results, other: str) -> str:
@@ -160,11 +161,12 @@ def headline(stores: Results) -> str:
     reads, updates = stores["madkv"]["c100"], stores["madkv"]["w100"]
     return (f"With 100 clients on {reads['records']:,} records of 1 KB, three replicas answered "
             f"{rounded(reads['tput'])} linearizable reads or {rounded(updates['tput'])} durable updates a second.\n"
-            f"The runs' spread was {100 * max(map(cell_spread, (reads, updates))):.0f} %. {encryption(stores)}\n"
+            f"Single runs differed from that by up to {100 * max(map(cell_spread, (reads, updates))):.0f} %. "
+            f"{encryption(stores)}\n"
             f"Of the updates, 99 % took at most {rounded(updates['p99_us'] / 1000)} ms, and the longest "
             f"{longest_ms(updates)} ms. Replicas and clients shared one machine and one disk.\n\n"
             "The table divides MadKV's rate by that of each other store, so a ratio under 1 means that MadKV is "
-            "slower.\n\n| store | for a read, its leader | MadKV at worst | MadKV at best |\n|---|---|---|---|\n" +
+            "slower.\n\n| store | for a read, the server | MadKV at worst | MadKV at best |\n|---|---|---|---|\n" +
             "\n".join(beside(stores, other) for other in PEERS) + f"\n\n{like_etcd(stores)}")
 
 

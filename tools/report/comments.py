@@ -1,10 +1,10 @@
 """The places in a report where people write their own words. A new report takes these words over from the old one."""
 
-import contextlib
+import os
 import re
 
 from lab.checks import Failure
-from lab.processes import read
+import hosts   # lab.cluster has added its folder
 
 BEGIN = "<!-- begin of comment {}: write below this line, and a new report keeps your words -->"
 END = "<!-- end of comment -->"
@@ -13,13 +13,19 @@ MARK = re.compile(r"<!-- (?:begin|end) of comment")
 COMMENT = re.compile(rf"<!-- begin of comment (\w+)[^\n]*?-->(.*?){END}", re.S)
 
 
+def read_edited(path: str) -> str:
+    """Returns the text of a file that people have saved. Raises Failure rather than lose a letter of it."""
+    try:
+        return hosts.read_text(path).replace("\r\n", "\n")
+    except hosts.HostsError as error:
+        raise Failure(f"the report stays as it is: {error}") from error
+
+
 class Comments:
     """Reads the old report at `path`. Raises Failure if a new report could lose words of it."""
 
     def __init__(self, path: str) -> None:
-        text = ""
-        with contextlib.suppress(FileNotFoundError):
-            text = read(path)
+        text = read_edited(path) if os.path.exists(path) else ""
         self._old = {name: words.strip("\n") for name, words in COMMENT.findall(text)}
         if len(MARK.findall(text)) != 2 * len(self._old):
             raise Failure(f"{path} stays as it is: each comment needs one line `<!-- begin of comment NAME -->` and "

@@ -4,7 +4,7 @@ A line that begins with @ in a text is replaced:
 
     @diagram TEXT            the project's structure.svg, which TEXT describes
     @plot NAME               a picture of the specification's plot NAME
-    @table NAME              the figures of that plot as a table
+    @table NAME              the figures of that plot as a table, below the size of its runs and what disturbed them
     @counts NAME             what the servers counted in the runs of that plot
     @explain NAME QUESTION…  a paragraph on each question of explain.py, from the runs of that plot
     @verdicts                what the fuzz runs came to
@@ -29,7 +29,7 @@ from lab.observer import counted
 import explain
 import logs
 import plots
-from comments import Comments
+from comments import Comments, read_edited
 
 DASH = "–"
 MEMBERS_FILE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "members.md")
@@ -127,7 +127,7 @@ class Document:
         plot, runs = self.plots[name], self._runs(name)
         head = [cell for one in runs.series
                 for cell in (f"{plots.series_name(plot['series_text'], one)}: ops/s", "mean ms", "p99 ms")]
-        return table([plot["x_text"], *head], [
+        return explain.circumstances(runs) + table([plot["x_text"], *head], [
             [x.upper(), *(cell for one in runs.series
                           for cell in bench_cells(runs.results.get((x, one)), self.conditions["both-bench"]))]
             for x in runs.x_values], "--:")
@@ -237,8 +237,7 @@ def table(head: list[str], rows: list[list[str]], alignment: str = "---") -> str
 
 def members():
     """The names of the group's members, as people wrote them down."""
-    with open(MEMBERS_FILE, encoding="utf-8") as file:
-        return " ".join(file.read().split())
+    return " ".join(read_edited(MEMBERS_FILE).split())
 
 
 def bench_cells(result, marks_course):

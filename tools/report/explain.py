@@ -4,6 +4,7 @@ Each question compares the runs with a prediction of the design: first their thr
 (tools/lab/counting.py). The report names a cause only if both bear it out.
 """
 
+import contextlib
 import dataclasses
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -189,6 +190,21 @@ def others_cores(runs: Runs, place: Place) -> float:
     return runs.count(place, "busy_percent") / 100 * runs.count(place, "cores") - own
 
 
+def circumstances(runs: Runs) -> str:
+    """Returns a paragraph on the size of the runs, and on other programs that disturbed them; or ""."""
+    sizes = sorted({result["calls_each"] for result in runs.results.values()} - {None})
+    sentences = [f"Each client made {' or '.join(f'{size:,}' for size in sizes)} operations."] if sizes else []
+    disturbed = []
+    for place in runs.results:
+        with contextlib.suppress(Uncounted):
+            if (cores := others_cores(runs, place)) >= OTHERS_SHARE * runs.count(place, "cores"):
+                disturbed.append(cores)
+    if disturbed:
+        sentences.append(f"In {len(disturbed)} of these {len(runs.results)} runs, other programs kept up to "
+                         f"{max(disturbed):.1f} cores busy, which may explain differences between them.")
+    return " ".join(sentences) + "\n\n" if sentences else ""
+
+
 def limit(runs: Runs) -> Answer:
     some, many = runs.x_values[1], runs.x_values[-1]
     more = int(many) / int(some)
@@ -207,18 +223,15 @@ def limit(runs: Runs) -> Answer:
             f"busiest server thread worked {runs.per(last, 'busiest_thread_us', 'ms') / 1000:.0%} of the time, "
             f"the log's rounds added up to {runs.per(last, 'round_us', 'ms') / 1000:.0%}, and the mean latency was "
             f"{means[1]:.2f} ms, against {means[0]:.2f} ms with {some} clients.")
-        others = max(others_cores(runs, (many, one)) for one in runs.series)
-        if others >= OTHERS_SHARE * runs.count(last, "cores"):
-            figures = (f"But other programs kept up to {others:.1f} cores busy, so an idle machine may show another "
-                       f"limit. {figures}")
+        if max(others_cores(runs, (many, one)) for one in runs.series) >= OTHERS_SHARE * runs.count(last, "cores"):
+            figures = f"But other programs used the cores, too, so an idle machine may show another limit. {figures}"
         if not limits:
             return Evidence(figures, "So the rise has not ended within these runs.")
         if not all(limits.values()):
             return Evidence(figures, None)
-        where = {name: [runs.name(one) for one in limits if name in limits[one]]
-                 for names in limits.values() for name in names}
-        named = " and ".join(name if len(among) == len(runs.series) else f"({listed(among)}) {name}"
-                             for name, among in where.items())
+        named = ", and ".join(f"{listed(names)} {runs.name(one)}" for one, names in limits.items())
+        if len(limits) == len(runs.series) and len({tuple(names) for names in limits.values()}) == 1:
+            named = listed(limits[runs.series[0]])
         return Evidence(figures, f"The limit is {named}, so further clients make each call wait longer.")
     return Answer(f"From {some} to {many} clients, a factor of {more:.1f}, throughput changes by a factor of "
                   f"{runs.each(lambda one: f'{factors[one]:.1f}')}.", True,

@@ -38,6 +38,8 @@ TEST(test_times_are_read_as_people_type_them)
         {"2026-10-25 03:05", MINUTES((71 * 24 + 12) * 60)},
         {"2026-10-25 01:05", MINUTES((71 * 24 + 15) * 60)},
         {"@1799071499.5", 500},
+        {"@1799071499.5\r", 500},
+        {"Mon Jan  4 15:04:00 CET 2027\r\n", MINUTES(1)},
         {"Mon Jan  4 15:04:00 CET 2027", MINUTES(1)},    /* date */
         {"Mon Jan  4 02:04:00 PM UTC 2027", MINUTES(1)}, /* date, in the USA */
         {"Mon 04 Jan 2027 03:04:00 PM CET", MINUTES(1)}, /* an older date */

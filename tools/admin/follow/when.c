@@ -20,6 +20,7 @@ enum {
 #define SPAN_MS_MAX (UINT64_C(1000) * DAY_S * 365 * 100)
 
 static const char DIGITS[] = "0123456789";
+static const char BLANKS[] = " \t\r\n";
 static const char *const WEEKDAYS[] = {"sunday",   "monday", "tuesday",  "wednesday",
                                        "thursday", "friday", "saturday", NULL};
 static const char *const MONTHS[] = {"january",  "february", "march",  "april",     "may",
@@ -32,7 +33,7 @@ static const char ANY[] = "a time such as '2027-01-04 14:04', '14:04:30 UTC', 'y
 
 static void skip_blanks(const char **at)
 {
-    *at += strspn(*at, " ");
+    *at += strspn(*at, BLANKS);
 }
 
 static bool take_char(const char **at, char wanted)
@@ -45,7 +46,7 @@ static bool take_char(const char **at, char wanted)
 /* Takes a whole word in any letter case, and the blanks around it. */
 static bool take_word(const char **at, const char *word)
 {
-    const char *begin = *at + strspn(*at, " ");
+    const char *begin = *at + strspn(*at, BLANKS);
     const size_t size = strlen(word);
     if (strncasecmp(begin, word, size) != 0 || isalpha((unsigned char)begin[size]))
         return false;
@@ -114,7 +115,7 @@ static uint64_t take_unit(const char **at, bool has_months)
         {{"w", "week", "weeks"}, (uint64_t)7 * DAY_S},
     };
     if (has_months && (take_word(at, "month") || take_word(at, "months") ||
-                       (is_capital_m(*at + strspn(*at, " ")) && take_word(at, "m"))))
+                       (is_capital_m(*at + strspn(*at, BLANKS)) && take_word(at, "m"))))
         return (uint64_t)MONTH_S * 1000;
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         for (size_t k = 0; k < 5 && units[i].words[k] != NULL; k++) {
@@ -198,7 +199,7 @@ static int take_name(const char **at, const char *const names[])
 /* Takes the year, if four digits come next. */
 static bool take_year(const char **at, struct date *date)
 {
-    const char *begin = *at + strspn(*at, " ");
+    const char *begin = *at + strspn(*at, BLANKS);
     if (strspn(begin, DIGITS) != 4 || !take_field(&begin, 4, 9999, &date->fields.tm_year))
         return false;
     *at = begin;
@@ -370,6 +371,8 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     tzset();
     if (digits <= 2 && at[digits] == '/' && isdigit((unsigned char)at[digits + 1]))
         return "the year first, as in '2027-01-04 14:04'";
+    if (digits == NUMBER_DIGITS_MAX)
+        return "an @ in front of the seconds since 1970";
     if (!take_day(&at, &date))
         return ANY;
     if (*at == '\0' && date.days_back != 0)
@@ -382,7 +385,7 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     const bool is_zone = take_zone(&at, &date);
     if (date.lacks_year)
         take_year(&at, &date);
-    if (!is_zone || at[strspn(at, " ")] != '\0')
+    if (!is_zone || at[strspn(at, BLANKS)] != '\0')
         return "no zone behind the time, or UTC, this host's zone, or an offset such as +02:00";
     if (date.lacks_year)
         fill_in_year(&date, (time_t)(now_ms / 1000));
@@ -406,6 +409,7 @@ const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
         problem = parse_date(text, now_ms, time_ms);
         at = "";
     }
+    skip_blanks(&at);
     if (problem == NULL && (*at != '\0' || *time_ms == 0))
         return ANY;
     if (problem == NULL && *time_ms > now_ms)
