@@ -15,7 +15,7 @@
 enum {
     ANNOUNCED_BYTES =
         16 * 1024,     /* an overloaded group gets such a write only when it asks for it */
-    DOUBLINGS_MAX = 3, /* of the time between repeats to an older server */
+    DOUBLINGS_MAX = 2, /* of the time between repeats to an older server */
     REPLICA_BITS = 8,  /* in an inquiry's tag, below its group */
 };
 

@@ -59,7 +59,7 @@ TEST(test_core_repeats_ever_more_seldom_to_an_older_server)
         repeats |= (unsigned)world->send_count << half / 2;
         world_forget(world);
     }
-    ck_assert_uint_eq(repeats, 1u << 1 | 1u << 3 | 1u << 7 | 1u << 15 | 1u << 23 | 1u << 31);
+    ck_assert_uint_eq(repeats, 0x88888888u | 1u << 1); /* at 1 s, 3 s, 7 s and then every 4 s */
 }
 
 /* The call may have been applied, and its answer lost. */
