@@ -10,14 +10,17 @@
 #include "smr/config.h"
 #include "wire/log/feature.h"
 
-enum { NO_TIMEOUT = -1 };
+enum {
+    NO_TIMEOUT = -1,
+    SILENT_ROUNDS_MAX = 20, /* of JOIN_STATUS_MS and JOIN_PAUSE_MS */
+};
 
 typedef enum join_task step_fn(struct joiner *self);
 
 static step_fn hear_managers, check_directory, check_left_over, open_directory, begin_joining;
 static step_fn read_shape, check_flags, look_for_remains, judge_remains;
 static step_fn choose_birth, judge_seat, count_peers, await_peers, catch_up, end_catching_up;
-static step_fn look_again, hear_shape_again;
+static step_fn hear_format, look_again, hear_shape_again;
 static step_fn take_birth, register_birth, hear_verdict, note_voters, note_cluster, serve;
 
 static enum join_task then(struct joiner *self, enum join_task task, step_fn *next)
@@ -218,6 +221,40 @@ static enum join_task choose_birth(struct joiner *self)
     return ask(self, JOIN_READ_PLAN, NO_TIMEOUT, judge_seat);
 }
 
+/* --- a seat's first disk ---------------------------------------------------------------------- */
+
+static bool is_founding_seat(const struct joiner *self)
+{
+    return self->plan.electorate.number == 0 && self->flags.replica < self->plan.electorate.voters;
+}
+
+static uint64_t features_of_peers(const struct joiner *self)
+{
+    uint64_t features = 0;
+    for (wire_replica i = 0; i < self->seats; i++)
+        features |= joiner_peer_figure(self, i, "applier.features");
+    return features;
+}
+
+/* It needs no peer, but takes their format. Only a seat with a disk can answer. */
+static enum join_task ask_for_format(struct joiner *self)
+{
+    self->asked = 0;
+    for (wire_replica i = 0; i < self->seats && i < self->shape.map.server_rf; i++)
+        self->asked |= (unsigned)join_has_disk_in(self, i) << i;
+    return self->asked == 0 ? take_birth(self) : then(self, JOIN_ASK_PEERS, hear_format);
+}
+
+/* Peers may be busy for a while, or out of reach at their ports for clients. A founder does not
+ * wait, since its group may need it to begin. */
+static enum join_task hear_format(struct joiner *self)
+{
+    if (features_of_peers(self) == 0 && !is_founding_seat(self) &&
+        ++self->silent_rounds < SILENT_ROUNDS_MAX)
+        return then(self, JOIN_PAUSE, ask_for_format);
+    return catch_up(self);
+}
+
 /* --- a seat that had another disk ------------------------------------------------------------- */
 
 static enum join_task accept_loss(struct joiner *self)
@@ -230,15 +267,6 @@ static enum join_task accept_loss(struct joiner *self)
         smr_out_warn(&self->lines, "started before from another directory; its data are lost, as "
                                    "--accept_data_loss allows");
     return take_birth(self);
-}
-
-/* A first disk needs no peer, but it takes their format. Only a seat with a disk can answer. */
-static enum join_task ask_for_format(struct joiner *self)
-{
-    self->asked = 0;
-    for (wire_replica i = 0; i < self->seats && i < self->shape.map.server_rf; i++)
-        self->asked |= (unsigned)join_has_disk_in(self, i) << i;
-    return self->asked == 0 ? take_birth(self) : then(self, JOIN_ASK_PEERS, catch_up);
 }
 
 static enum join_task judge_seat(struct joiner *self)
@@ -422,20 +450,13 @@ static enum join_task hear_shape_again(struct joiner *self)
     return join_refuses_memory(self) ? JOIN_REFUSE : look_for_remains(self);
 }
 
-static bool has_sorted_peer(const struct joiner *self)
-{
-    uint64_t features = 0;
-    for (wire_replica i = 0; i < self->seats; i++)
-        features |= joiner_peer_figure(self, i, "applier.features");
-    return (features & WIRE_FEATURE_SORTED) != 0;
-}
-
 /* The directory first gets its group's format, so that the snapshot needs no conversion.
  * A first disk catches up later, since it replaces none. So does a disk that went back: as a guest
  * it could not answer peers that go back next. */
 static enum join_task catch_up(struct joiner *self)
 {
-    if (self->identity.format < WIRE_RECORD_FORMAT_SORTED && has_sorted_peer(self)) {
+    if (self->identity.format < WIRE_RECORD_FORMAT_SORTED &&
+        (features_of_peers(self) & WIRE_FEATURE_SORTED) != 0) {
         wire_identity_raise_format(&self->identity, WIRE_RECORD_FORMAT_SORTED);
         return then(self, JOIN_PUT_IDENTITY, catch_up);
     }
@@ -535,15 +556,13 @@ static enum join_task note_voters(struct joiner *self)
 
 static enum join_task note_cluster(struct joiner *self)
 {
-    const struct wire_electorate *electorate = &self->plan.electorate;
     const struct kv_founding founding = kv_founding_in(&self->shape, self->flags.partition);
     struct wire_identity *identity = &self->identity;
     identity->cluster = self->shape.map.cluster;
     identity->partitions = founding.partitions;
     identity->has_tags = founding.tags;
     identity->incarnation = founding.incarnation;
-    identity->is_founder =
-        is_first_disk(self) && electorate->number == 0 && self->flags.replica < electorate->voters;
+    identity->is_founder = is_first_disk(self) && is_founding_seat(self);
     if (founding.partition >= founding.partitions) /* programs of format 4 would give it slots */
         wire_identity_raise_format(identity, WIRE_RECORD_FORMAT_NOTED);
     return then(self, JOIN_PUT_IDENTITY, serve);

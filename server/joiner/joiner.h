@@ -105,6 +105,7 @@ struct joiner {
     enum join_task (*next)(struct joiner *self); /* takes the result of the last task */
     struct wire_random random;                   /* for births */
     struct wire_plan plan;                       /* the newest from the managers */
+    unsigned silent_rounds;                      /* in which no peer has told its features */
     bool starts_over;                            /* the directory is of an earlier incarnation */
     bool has_caught_up;                          /* CATCH_UP is done */
     bool are_peers_ready;                        /* they can do without the earlier disk */
