@@ -76,6 +76,8 @@ void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out)
 {
     if (stored_stamp(self) == self->self.stamp)
         return;
+    if (wire_electorate_seats(&self->hard.electorate) != self->replica_count)
+        self->seats_changed_at = now;
     act_by_record(self);
     bool takes_own_birth = self->self.group == WIRE_GROUP_MANAGERS && !self->hard.admitted;
     if (self->electorate.disks[self->self.replica] > self->self.birth.generation &&
@@ -171,11 +173,14 @@ bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, 
     return is_current;
 }
 
-void electorate_figures(const struct keeper *self, struct wire_writer *out)
+void electorate_figures(const struct keeper *self, wire_time now, struct wire_writer *out)
 {
     if (!self->is_elastic)
         return;
     wire_figure_number(out, "acceptor.electorate", self->electorate.number);
     wire_figure_number(out, "acceptor.voters", self->electorate.voters);
     wire_figure_number(out, "acceptor.voters_before", self->electorate.before);
+    if (self->seats_changed_at != 0)
+        wire_figure_number(out, "acceptor.seats_age_ms",
+                           (uint64_t)((now - self->seats_changed_at) / WIRE_MS));
 }

@@ -129,6 +129,7 @@ struct keeper {
     struct wire_sender learner;   /* how it signs as a learner */
     struct wire_electorate electorate; /* the newest that is durable */
     uint8_t replica_count;        /* its seats */
+    wire_time seats_changed_at;   /* 0: not in this life */
     bool is_elastic;              /* it may change */
     const struct keeper_protocol *protocol; /* what it leaves to the protocol */
     void *own;                    /* what the protocol keeps of its own; NULL: nothing */
@@ -521,7 +522,7 @@ bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, 
 void electorate_tell_proposer(const struct keeper *self, wire_replica replica, struct smr_out *out);
 /* Unless it is the one of the flags. */
 void electorate_tell_api(const struct keeper *self, struct smr_out *out);
-void electorate_figures(const struct keeper *self, struct wire_writer *out);
+void electorate_figures(const struct keeper *self, wire_time now, struct wire_writer *out);
 
 /* --- learner.c ------------------------------------------------------------------------------------ */
 

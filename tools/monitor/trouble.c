@@ -567,10 +567,14 @@ static bool replica_has_other_key(const struct subject *of, char text[PICTURE_RE
            say(text, "%s has another cluster.key than %s: they share no key", of->name, other);
 }
 
-/* Though both are up. A peer that waits for its disk answers nothing, whatever the network does. */
+/* Though both are up. A peer that waits for its disk answers nothing, whatever the network does.
+ * Added replicas talk to the other followers only once they have their seats. */
 static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char other[WIRE_NODE_TEXT_MAX], figure[WIRE_FIGURE_NAME_MAX];
+    const struct picture_number age = picture_figure(of->replica, "acceptor.seats_age_ms");
+    if (age.known && age.value < PICTURE_SILENCE_MS)
+        return false;
     for (wire_replica peer = 0; peer < of->group->replica_count && peer < of->group->needed;
          peer++) {
         snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);

@@ -461,6 +461,15 @@ TEST_LOOP(test_silent_leader_counts_only_while_a_follower_hears_it, 0, 2)
     wire_writer_free(&out);
 }
 
+TEST_LOOP(test_silence_from_before_a_growth_is_no_problem, 0, 2)
+{
+    cut_link();
+    say(S02, "acceptor.seats_age_ms", PICTURE_SILENCE_MS - 1 + (uint64_t)_i);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->trouble_count, _i);
+    picture_free(&picture);
+}
+
 TEST(test_hung_disk_precedes_its_effects_and_blames_no_network)
 {
     depose_leader();

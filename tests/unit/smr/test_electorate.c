@@ -411,6 +411,8 @@ TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
     stand_commit(stand);
     ck_assert(is_promised(ROUND(1, 1)));
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PROMISE)->sender.stamp, stamp);
+    stand_pass(stand, WIRE_SECOND);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.seats_age_ms"), 1000);
     stand_restart_acceptor(stand, true);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.voters"), 5);
 }
