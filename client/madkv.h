@@ -41,7 +41,7 @@ extern "C" {
 
 /* The version that a program is compiled against; the one that it runs with, madkv_version says. */
 #define MADKV_VERSION_MAJOR 0
-#define MADKV_VERSION_MINOR 6
+#define MADKV_VERSION_MINOR 7
 #define MADKV_VERSION_PATCH 0
 
 struct madkv; /* a client of one cluster */
