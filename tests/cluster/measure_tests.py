@@ -148,7 +148,7 @@ def test_pages_refuse_noise_keep_its_results_and_claim_no_difference_within_it(p
         return said.getvalue() or read(place.path(tool.FRONT_PAGE))
     require("vary too much to show what" in publish(0.15, 1200), "noise is a headline")
     page = publish(0.15, 600)
-    require("replicas answered 600 reads or 600 updates" in page, page)
+    require("With encryption the replicas answered 600 reads or 600 updates" in page, page)
     require("| etcd 1.2.3 | asks a majority |" in page and "`--reads index`" in page, page)
     require("spread of 56.0 %" in publish(0.56, 600), "not refused")
     require("spread of 56.0 %" in publish(0, 600, measures=False), "the results are lost")

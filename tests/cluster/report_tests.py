@@ -286,7 +286,8 @@ def test_report_names_the_limit_that_the_counts_show(place):
             rf"\b{figure} \d+", f"{figure} 4900000", bench_text(30, "a", 5).replace("percent 97", "percent 40")))
         require(f"The limit is processor time at rf 1, and {named} at rf 5," in (text := written(place)), text)
     put_log(place, "bench/bench-30-a-5.log", re.sub(r"round_us \d+", "round_us 4900000", bench_text(30, "a", 5)))
-    require("is processor time at rf 1, and processor time and the log at rf 5," in (text := written(place)), text)
+    both = "The limit is processor time at rf 1, and processor time and the log at rf 5,"
+    require(both in (text := written(place)), text)
     for rf in (1, 5):
         put_log(place, f"bench/bench-30-a-{rf}.log", re.sub(r"[\d.]+ ops/sec", "40000 ops/sec", bench_text(30, "a", rf)))
     require(explained(text := written(place))["The end"] == "rising", text)

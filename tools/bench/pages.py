@@ -125,15 +125,15 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
 def encryption(stores: Results) -> str:
     """Names only the differences that exceed the spread, or that all points share."""
     plain, keyed = stores["madkv"], stores["madkv-credentials"]
-    rates = [f"{rounded(keyed[point]['tput'])} {WORKLOADS[point[0]]}" for point in ("c100", "w100")
-             if differ(plain[point], keyed[point], stores)]
+    differs = {point: differ(plain[point], keyed[point], stores) for point in ("c100", "w100")}
+    rates = [f"{rounded(keyed[point]['tput'])} {WORKLOADS[point[0]]}" for point in differs if differs[point]]
     costs = [100 - 100 * keyed[point]["tput"] / plain[point]["tput"] for point in plain]
     if not rates and min(costs) > 0:
         return f"With encryption every rate was lower, by {min(costs):.0f} to {max(costs):.0f} %."
     if not rates:
         return "They vary too much to show what encryption costs."
-    rest = "".join(f"; the {WORKLOADS[point[0]]} vary too much to show its cost" for point in ("c100", "w100")
-                   if not differ(plain[point], keyed[point], stores))
+    rest = "".join(f"; the {WORKLOADS[point[0]]} vary too much to show its cost" for point in differs
+                   if not differs[point])
     return f"With encryption the replicas answered {' or '.join(rates)}{rest}."
 
 
