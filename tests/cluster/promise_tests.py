@@ -29,10 +29,14 @@ if RELEASE in (releases.FORMAT_9, releases.FORMAT_10):
         "test_waiters_get_the_lock_in_order_for_few_commands":
             "It expects no error from a scan of one partition of two.",
     }
-# Lines of released tests that are left out before this tree's madkv-http: the file, a part of the line, and why.
+# Lines of released tests that change before this tree's madkv-http: the file, a part of the line, what replaces that
+# part or None to leave the line out, and why.
 HTTP_LINES = {releases.FORMAT_12: (
-    ("stream", "# it closes by a reset", "A reset released a lock, so a firewall's reset gave it two holders."),
-    ("guard", '''{"If_Match": 'W/"1"'}''', "A weak ETag was refused, but proxies that compress make every ETag weak."),
+    ("stream", "# it closes by a reset", None, "A reset released a lock, so a firewall's reset gave it two holders."),
+    ("stream", "first.close()", "first.half_close()", "After 10 s a comment is unread, and closing sends a reset."),
+    ("stream", "one.close()", "one.half_close()", "Likewise."),
+    ("guard", '''{"If_Match": 'W/"1"'}''', None,
+     "A weak ETag was refused, but proxies that compress make every ETag weak."),
 )}
 SETTINGS = {}   # that tools/docs/releases.md asks of the release's users
 if RELEASE == releases.FORMAT_9:
@@ -79,10 +83,10 @@ def test_released_tests_of_http_pass(place, release, front_end):
     tree = released_tree(place, release)
     if front_end == "new":
         shutil.copy(f"{local.ROOT}/client/http/openapi.yaml", f"{tree}/client/http")
-        for name, part, _ in HTTP_LINES.get(release, ()):
+        for name, part, instead, _ in HTTP_LINES.get(release, ()):
             lines = read(path := f"{tree}/tests/cluster/madkv_http/{name}_tests.py").splitlines(keepends=True)
             require(sum(part in line for line in lines) == 1, f"{path} has not exactly one line with {part}")
-            write(path, "".join(line for line in lines if part not in line))
+            write(path, "".join(line.replace(part, instead or "") for line in lines if instead or part not in line))
     else:
         path, call = f"{tree}/tests/cluster/madkv_http/web.py", 'local.program_path("madkv-http")'
         require(call in read(path), f"the release's tests start madkv-http without {call}")

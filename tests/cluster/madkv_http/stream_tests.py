@@ -127,7 +127,7 @@ def test_http_lock_is_held_while_its_request_is_open_and_fences_writes(place):
                     web.call("POST", "/v1/counters/n" + query, Idempotency_Key=str(time.monotonic())),
                     web.txn({"op": "add", "key": "n"}, conditions=[{"key": "n", "exists": True}], query=query)]
         require(all(reply.done() for reply in fenced(token)), "the holder may not write")
-        first.close()
+        first.half_close()
         newer = second.until("held").data["token"]
         require(int(newer) > int(token) and all(reply.refused(409, "fenced") for reply in fenced(token)), "no fence")
         require(all(reply.done() for reply in fenced(newer)) and web.call("GET", "/v1/keys/n").body == b"4",
@@ -231,5 +231,5 @@ def test_http_serves_more_watches_and_leases_than_a_handle_has(place):
         web.call("PUT", "/v1/keys/k", "v").done()
         require(all(one.event().data["value"] == "v" for one in watches), "a watcher has another value")
         for one in watches + leases:
-            one.close()
+            one.half_close()
         wait_until("released", lambda: not web.call("GET", "/v1/keys?prefix=w/&limit=1").done()["pairs"])

@@ -162,6 +162,7 @@ class Web:
         return self.began + held.data["deadline_ms"] / 1000
 
     def half_close(self):
+        """Releases a stream's key also if a comment is unread, as after 10 s. `close` would then send a reset."""
         self.socket.shutdown(socket.SHUT_WR)
 
 
