@@ -6,7 +6,7 @@ import pytest
 
 from harness import EXIT_USAGE, need_network, run_tool
 from lab.checks import require
-from lab.guests import IS_SANITIZED
+from lab.guests import is_sanitized
 
 REFUSAL_S = 60
 RECORDS = 2000
@@ -45,7 +45,7 @@ def test_failover_measures_how_long_clients_wait(place):
 
 
 @pytest.mark.alone
-@pytest.mark.skipif(IS_SANITIZED, reason="a sanitizer takes memory of its own")
+@pytest.mark.skipif(is_sanitized(), reason="a sanitizer takes memory of its own")
 @pytest.mark.parametrize("scene", ["swaps", "replay", "pairs", "together"])
 def test_costliest_calls_leave_servers_within_their_memory(place, scene):
     """The tool fails at its limits. No call of the bystander fails."""

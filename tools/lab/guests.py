@@ -30,8 +30,6 @@ from lab.processes import Ended, execute, read, write
 if TYPE_CHECKING:
     import madkv
 
-IS_SANITIZED = os.environ.get("MADKV_BUILD") in ("asan", "tsan")
-
 ADDITIONS = "5"        # of one process
 USERS = 2              # of each program, at the same time
 EMPTY = 8              # how a pop ends that finds no task
@@ -53,6 +51,11 @@ WRITERS = 2     # each has keys of its own
 PAUSE_S = 0.02  # between two commands of a writer
 
 
+def is_sanitized() -> bool:
+    """A test may choose its build after this module was imported."""
+    return os.environ.get("MADKV_BUILD") in ("asan", "tsan")
+
+
 def library_directory() -> str:
     """Where the build has libmadkv.so."""
     return os.path.join(local.build_directory(), "client")
@@ -61,7 +64,7 @@ def library_directory() -> str:
 @functools.cache
 def python_module() -> types.ModuleType:
     """The tree's module madkv. Python cannot load a library with a sanitizer, so it then takes that of `rel`."""
-    directory = os.path.join(local.build_directory("rel"), "client") if IS_SANITIZED else library_directory()
+    directory = os.path.join(local.build_directory("rel"), "client") if is_sanitized() else library_directory()
     ctypes.CDLL(os.path.join(directory, "libmadkv.so.0"))  # so the module finds this one
     sys.path.append(os.path.join(local.ROOT, "client"))
     return importlib.import_module("madkv")
@@ -328,5 +331,5 @@ class Mirrored(Guest):
 
 
 GUESTS: list[type[Guest]] = [Programs, Bank]
-if not IS_SANITIZED:  # Python cannot load their libraries
+if not is_sanitized():  # Python cannot load their libraries
     GUESTS.append(Mirrored)
