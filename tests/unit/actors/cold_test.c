@@ -10,7 +10,7 @@
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/support/test.h"
 
-enum { RECORDS = 4000, TEXT_BYTES = 16, PAGES_OF_A_GET = 4 };
+enum { RECORDS = 4000, TEXT_BYTES = 16, PAGES_OF_A_GET = 4, TRIES_MAX = 5 };
 
 static int file;
 static struct base *lmdb;
@@ -136,16 +136,28 @@ TEST_LOOP(test_prefetch_spares_the_lookups_their_waits, 0, 2)
     ck_assert_uint_le(cached_pages(), before + (PAGES_OF_A_GET + 1L) * SMR_PREFETCH_MAX);
 }
 
-TEST(test_warming_reads_the_whole_state)
+/* Returns how much the gets of all keys ask of the disk after warming. */
+static uint64_t warm_and_get(void)
 {
     int steps = 1;
-    if (!open_cold(10000))
-        return;
     page_cache_set_short(&lmdb->common.cache, true);
     while (base_warm(lmdb, UINT64_MAX))
         steps++;
     ck_assert(steps > 1 && lmdb->common.cache.short_until == 0);
     const uint64_t before_gets = read_blocks();
     get_spread(RECORDS);
-    ck_assert_uint_eq(read_blocks(), before_gets);
+    return read_blocks() - before_gets;
+}
+
+/* The kernel may evict a page at any time, so a try may fail. Each begins with a cold file. */
+TEST(test_warming_reads_the_whole_state)
+{
+    for (int tries = 1; open_cold(10000); tries++) {
+        const uint64_t blocks = warm_and_get();
+        if (blocks == 0)
+            return;
+        ck_assert_msg(tries < TRIES_MAX, "the gets read %ju blocks", (uintmax_t)blocks);
+        base_close(&lmdb);
+        close(file);
+    }
 }

@@ -48,6 +48,7 @@ enum { AT_ONCE = 16 };
 #endif
 
 static char directory[64]; /* of the test, with a backup in `backup` */
+static uint64_t cut_slot;  /* of s0.1 before the guest began, which learns of no later cut */
 
 struct command {
     const char *words; /* for madkv-admin; %s: the directory of the case */
@@ -138,12 +139,12 @@ static const char *judge_guest(struct world *world, const char *own)
     const struct smr_base *base = node_base(&node);
     struct buf *bytes = base->ops->image(base->self);
     struct smr_image image = {0};
-    uint64_t cut = world_figure(world, 1, "acceptor.cut_slot");
+    (void)world;
     bool has_state = bytes != NULL && smr_image_decode(buf_span(bytes), &image) == WIRE_OK;
     uint64_t applied = has_state ? image.applied : 0;
     buf_unref(&bytes);
     base_close(&node.base);
-    return applied >= cut ? NULL : "it lacks what a peer has cut";
+    return applied >= cut_slot ? NULL : "it lacks what a peer has cut";
 }
 
 static const struct command COMMANDS[] = {
@@ -196,7 +197,7 @@ static void cut_a_log(const struct world *world, const char *own)
 {
     char output[TEXT_BYTES];
     run_admin(world, "checkpoint", own, output);
-    while (world_figure(world, 1, "acceptor.cut_slot") == 0)
+    while ((cut_slot = world_figure(world, 1, "acceptor.cut_slot")) == 0)
         remove_key(world, "none");
 }
 
