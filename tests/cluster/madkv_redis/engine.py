@@ -14,6 +14,7 @@ from lab.processes import children, read
 
 NAME = "jobs"
 PREFIX = rf"\xff\xffdb16:{{{NAME}}}"  # of its pairs, as madkv-client -w escaped writes it
+SERVING = "serving Redis clients"
 IS_OWNER, WAS_OWNER = "this madkv-redis is the owner", "no longer the owner"
 # No test outlasts this lease, so no slow machine causes a takeover. Commands wait for ever.
 STEADY = ("--engine_lease", "600", "--timeout", "0")
@@ -48,13 +49,13 @@ class Member:
         self.process = None
         self.begin = 0  # where the log of its last start begins
 
-    def start(self):
-        """Returns once it listens."""
+    def start(self, words=SERVING):
+        """Returns once it has said these words. One that refuses its data may end before it says SERVING."""
         with open(self.path, "ab") as log:
             self.begin = log.tell()
             self.process = local.start_with_parent(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                                    env={**os.environ, **SANITIZER_ENV, **self.environment})
-        self.wait_says("serving Redis clients")
+        self.wait_says(words)
         return self
 
     def log(self):
@@ -167,11 +168,11 @@ class Engine:
             for member in self.members:
                 member.kill()
 
-    def add(self, *flags, node=None, build=None):
+    def add(self, *flags, node=None, build=None, words=SERVING):
         """Starts one more. `node`: a network.Network and the name of the node that it runs on.
-        `build`: of a release."""
+        `build`: of a release. `words`: as for Member.start."""
         self.members.append(Member(self, flags, node, build))
-        return self.members[-1].start()
+        return self.members[-1].start(words)
 
     def owner(self, other_than=None):
         """Waits until a member says that it is the owner. Only a command founds an engine."""

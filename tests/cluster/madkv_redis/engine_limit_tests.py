@@ -76,14 +76,16 @@ def test_engine_never_starts_on_a_damaged_log(place):
             member.call("RPUSH", "list", number)
         maker = "Valkey" if b"valkey" in member.call("INFO", "server") else "Redis"
         member.end()
-        broken = engine.add("--engine_program", program_that_says(place, f"{maker} server v=99.0"))
+        broken = engine.add("--engine_program", program_that_says(place, f"{maker} server v=99.0"),
+                            words="does not start")
         require("--engine_program" in broken.wait_says("does not start") and broken.process.wait() == EXIT_STORAGE,
                 broken.log())
         require(member.start().call("LLEN", "list") == 3, "the data are lost")
         member.end()
         for kind, words in (("r", "has a gap: record 2"), ("m", "removed or changed its pairs")):
             engine.delete(engine.keys(kind)[-1])
-            require("restore a backup" in member.start().wait_says(words) and member.process.wait() == EXIT_STORAGE,
+            member.start(words)
+            require("restore a backup" in member.wait_says(words) and member.process.wait() == EXIT_STORAGE,
                     member.log())
 
 
@@ -152,7 +154,8 @@ def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
         require(member.call("GET", "k") == b"small", "the key has changed")
         member.end()
         write(os.path.join(folder, "filler"), "x" * 2 * MB)
-        require("--engine_dir" in member.start().wait_says("No space left") and member.process.wait() == EXIT_STORAGE,
+        member.start("No space left")
+        require("--engine_dir" in member.wait_says("No space left") and member.process.wait() == EXIT_STORAGE,
                 member.log())
 
 

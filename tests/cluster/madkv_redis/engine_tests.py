@@ -254,8 +254,7 @@ def test_engine_forwards_only_for_processes_that_may_write(place):
                 require(stranger.recv(100) == b"", "the owner answered a stranger")
         other = engine.add("--key_file", f"{directory}/admin.key")
         require(other.call("SET", "k", "v") == "OK" and link in other.log(), "the other process does not forward")
-        reader = engine.add("--key_file", f"{directory}/reader.key")
-        reader.wait_says("may only read; expected one that may write")
+        reader = engine.add("--key_file", f"{directory}/reader.key", words="may only read; expected one that may write")
         require(reader.process.wait() == EXIT_USAGE and "forwarding" not in reader.log(), reader.log())
 
         os.kill(other.process.pid, signal.SIGSTOP)
