@@ -107,7 +107,7 @@ TEST(test_consul_tasks_of_one_transaction_see_the_earlier_ones)
 {
     const char *const lines[] = {
         "PUT kv/a?cas=0 x", "txn [" OPERATION("set", "b", "") "," OPERATION("cas", "a", "") "]",
-        "PUT kv/a?cas=2 y", "PUT kv/c?acquire=" ANN};
+        "PUT kv/a?cas=2 y", ("PUT kv/c?acquire=" ANN)};
     const unsigned statuses[] = {200, 409, 200, 500};
     struct task tasks[4];
     for (size_t i = 0; i < 4; i++)
