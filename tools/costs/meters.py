@@ -5,11 +5,12 @@ import glob
 from typing import Any
 
 from counts import Count
-from lab import cluster as local, measured
+from lab import cluster as local, measured, revisions
 from lab.checks import poll
 from lab.processes import number_of, read
 
 LIMIT_S = 300.0  # only ends a run that hangs
+SORTED_FILES_SINCE = (0, 6, 0)
 
 
 def totals(cluster: local.Cluster) -> dict[Count, int]:
@@ -26,6 +27,15 @@ def totals(cluster: local.Cluster) -> dict[Count, int]:
         total[Count.MESSAGES] += sum(figures[name.replace("_bytes", "_messages")]
                                      for name in figures if measured.TO_REPLICAS.search(name))
     return dict(total)
+
+
+def wait_converted(cluster: local.Cluster) -> None:
+    """Waits until all servers keep their states in sorted files. A new one converts by a timer, and writes 12 kB."""
+    def is_converted(status: Any) -> bool:
+        nodes = local.nodes_in(status)
+        return all("state.files" in nodes.get(name, {}).get("figures", {}) for name in cluster.servers)
+    if revisions.version_of(cluster.build) >= SORTED_FILES_SINCE:
+        cluster.wait_for("converted to sorted files", is_converted, LIMIT_S)
 
 
 def wait_asleep(pids: list[int]) -> None:

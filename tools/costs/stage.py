@@ -77,5 +77,6 @@ def staged(build: str, shape: Shape, counted: Counted, slowdown: int) -> Iterato
         stage = Stage(clock, cluster, proxy, port, playing)
         stage.prepare("transfers")  # a new cluster's first calls wait for timers
         playing.finish()
+        meters.wait_converted(cluster)
         clock.slow_down()
         yield stage
