@@ -5,6 +5,7 @@ standard library, and a host may have any version of MadKV. It keeps no notes: a
 server whose --backer_path is that node's directory. It never removes a node's data.
 """
 
+import codecs
 import contextlib
 import errno
 import fcntl
@@ -37,6 +38,7 @@ TAIL_BYTES = 1 << 20     # of a log, for its last lines
 HEAD_BYTES = 1 << 16     # of a log, for the node's first start
 BLANK_BYTES_MAX = 1 << 20   # of the log of a node that never joined its cluster
 LISTENS = "0A"           # state of a socket in /proc/net/tcp
+UTF16_MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 Request = dict[str, Any]
 
@@ -45,13 +47,20 @@ class HostError(Exception):
     """What this host cannot do."""
 
 
-def read(path: str) -> str:
-    """Returns "" if there is no such file."""
+def read_bytes(path: str) -> bytes:
+    """Returns b"" if there is no such file."""
     try:
-        with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
-            return file.read()
+        return pathlib.Path(path).read_bytes()
     except (FileNotFoundError, NotADirectoryError):
-        return ""
+        return b""
+
+
+def read(path: str) -> str:
+    """Returns "" if there is no such file. A byte-order mark selects the encoding, and is dropped."""
+    saved = read_bytes(path)
+    if saved.startswith(UTF16_MARKS):
+        return saved.decode("utf-16", "replace")
+    return saved.decode("utf-8-sig", "surrogateescape")
 
 
 def replace(path: str, text: str, mode: int = 0o644) -> None:
@@ -460,8 +469,8 @@ class Systemd(Host):
         machine = super().look({**request, "names": [*request["names"], *filter(NODE.fullmatch, enabled), *private]})
         for name, node in machine["nodes"].items():
             node["is_enabled"] = name in enabled
-        is_whole = all(os.path.exists(f"{self.SETTINGS}/{name}.env") for name in request["names"]
-                       if machine["nodes"][name].get("pid"))
+        running = [name for name in request["names"] if machine["nodes"][name].get("pid")]
+        is_whole = all(map(self._is_readable, ["cluster", *running]))   # otherwise `apply` writes them again
         return {**machine, "manager_addrs": self._variable("MANAGER_ADDRS") if is_whole else "",
                 "data": self.PRIVATE if private else self.data}
 
@@ -481,6 +490,11 @@ class Systemd(Host):
     @staticmethod
     def _unit(name: str) -> str:
         return f"{PROGRAMS[name[0]]}@{name}.service"
+
+    def _is_readable(self, stem: str) -> bool:
+        """Whether systemd can read that file of settings. It knows no byte-order mark."""
+        path = f"{self.SETTINGS}/{stem}.env"
+        return os.path.exists(path) and not read_bytes(path).startswith((codecs.BOM_UTF8, *UTF16_MARKS))
 
     def _variable(self, name: str) -> str:
         values = re.findall(rf"^{name}=(.*)$", read(f"{self.SETTINGS}/cluster.env"), re.M)
