@@ -56,6 +56,9 @@ TEST(test_times_are_read_as_people_type_them)
         {"04 Jan 2027 15:04:59.250", 750},             /* Redis */
         {"2027-01-04 09:04:00 -0500 EST", MINUTES(1)}, /* Go */
         {"January 4, 2027, 3:04 pm", MINUTES(1)},
+        {"[04/Jan/2027:14:04:00 +0000]", MINUTES(1)},
+        {"[Mon Jan 04 15:04:59.250123 2027]", 750},
+        {"[2027-01-04 15:04:00]", MINUTES(1)},
         {"2026-10-25 02:05 CET", MINUTES((71 * 24 + 13) * 60)},
         {"2026-10-25 02:05 CEST", MINUTES((71 * 24 + 14) * 60)},
     };
@@ -103,6 +106,8 @@ TEST(test_ambiguous_and_impossible_times_are_refused)
         {"14:04 CST", "offset"},
         {"14:04 CEST", "have shown"},
         {"14:04 2027", "offset"},
+        {"14:04]", "offset"},
+        {"[14:04] UTC", "offset"},
         {"Sun Jan  4 15:04:00 CET 2027", "weekday"},
         {"Mon 15:04", "such as"},
         {"Jan 04", "time of day"},

@@ -289,7 +289,7 @@ static bool take_zone(const char **at, struct date *date)
 {
     int hours = 0, minutes = 0;
     skip_blanks(at);
-    if (**at == '\0' || isdigit((unsigned char)**at))
+    if (**at == '\0' || **at == ']' || isdigit((unsigned char)**at))
         return true;
     if (take_word(at, "z") || take_word(at, "utc") || take_word(at, "gmt"))
         return date->has_zone = true;
@@ -367,6 +367,7 @@ static const char *resolve(const struct date *date, uint64_t *time_ms)
 static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms)
 {
     struct date date = {0};
+    const bool has_bracket = take_char(&at, '['); /* as web servers log a time */
     const size_t digits = strspn(at, DIGITS);
     tzset();
     if (digits <= 2 && at[digits] == '/' && isdigit((unsigned char)at[digits + 1]))
@@ -385,6 +386,8 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     const bool is_zone = take_zone(&at, &date);
     if (date.lacks_year)
         take_year(&at, &date);
+    if (has_bracket)
+        take_char(&at, ']');
     if (!is_zone || at[strspn(at, BLANKS)] != '\0')
         return "no zone behind the time, or UTC, this host's zone, or an offset such as +02:00";
     if (date.lacks_year)
