@@ -82,7 +82,7 @@ def test_overview_of_recipes_and_each_help_fit_100_columns(_place):
                 if name.startswith("## ")]
     commands = [[local.program_path(name), "help" if name == "madkv-admin" else "--help"]
                 for name in programs if name != "madkv-cluster"]
-    commands += [tool(name, "--help") for name in ("cluster", "torment", "costs/run", "bench/publish")]
+    commands += [tool(name, "--help") for name in ("cluster", "hosts/remote", "torment", "costs/run", "bench/publish")]
     commands += [[os.path.join(local.ROOT, path), "--help"]
                  for path in ("tests/run", "tools/deps", "tools/build", "tools/bootstrap", ".ci/nightly")]
     for said in (listed, *(execute(command).succeeded() for command in commands)):
