@@ -507,6 +507,7 @@ static void return_to_slow_peer(struct smr_fetch *self, const struct wire_snapsh
     self->peer = peer;
     self->state = SMR_FETCH_ASKING;
     self->asked = self->owes_since[peer];
+    self->repeats = 1; /* the piece may answer a repeated question, after an outage */
     self->shunned[peer] = self->without = 0;
 }
 

@@ -35,7 +35,7 @@ struct streamer {
     wire_time idle_at;           /* closed then unless it asks again */
     wire_time busy_until;        /* no other reader begins until then */
     wire_time kept_until;        /* no other reader replaces the view until then */
-    uint64_t last_piece[WIRE_REPLICA_COUNT_MAX]; /* by sender: the checksum of the piece that it got last */
+    uint64_t last_piece[WIRE_REPLICA_COUNT_MAX]; /* by sender: the checksum of the piece that it got last, of any view */
     wire_time told_at;           /* the acceptor was told last */
     wire_time look_at;           /* for room, then */
     wire_time spared_at;         /* room ran short, and the view was closed; 0: there was enough since */
@@ -129,7 +129,6 @@ static void open_view(struct streamer *self, wire_time now, wire_replica to)
     self->to = to;
     self->opened = now;
     self->told_at = now - SAY_STREAMING_EVERY;
-    memset(self->last_piece, 0, sizeof self->last_piece);
     self->bytes = self->tries_without_room = 0;
 }
 

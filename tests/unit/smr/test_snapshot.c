@@ -176,6 +176,31 @@ TEST(test_snapshot_takes_a_late_first_piece_of_a_peer_that_it_has_left)
     ck_assert_uint_eq(await_ask()->snapshot_ask.peer, 2);
 }
 
+/* The first piece came after an outage, which starting over would not cost again. */
+TEST(test_snapshot_does_not_wait_longer_for_a_peer_whose_first_piece_was_late)
+{
+    want(1);
+    struct wire_message first = *await_ask();
+    buf_ref(first.payload);
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = 1, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}));
+    while (await_ask()->snapshot_ask.peer == 2)
+        ;
+    fetcher->now += WIRE_SECOND;
+    carry(&first);
+    buf_unref(&first.payload);
+    carry(await_ask());
+    ck_assert_uint_eq(counters()->pieces_staged, 2);
+    end_server(2);
+    wire_time died = fetcher->now;
+    while (counters()->servers_given_up == 1) {
+        stand_pass(fetcher, 100 * WIRE_MS);
+        want(1);
+        carry_on(CARRIED_MAX);
+    }
+    ck_assert_int_lt(fetcher->now - died, 3 * WIRE_SECOND / 2);
+}
+
 TEST(test_snapshot_is_fetched_from_the_leader_if_many_far_peers_have_none)
 {
     replica_count = 7;

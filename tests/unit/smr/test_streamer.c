@@ -78,6 +78,16 @@ TEST(test_streamer_gives_up_a_state_that_its_reader_never_has_room_for)
     ck_assert_int_gt(tries, 3);
 }
 
+/* A deaf peer probes and asks by turns, so its view is closed and opened again and again. */
+TEST(test_streamer_gives_a_repeated_question_no_time_in_a_new_view)
+{
+    ck_assert_int_eq(answer_to(ask_of(0, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+    while (!is_idle())
+        answer_to(ask_of(0, SLOT, WIRE_SNAPSHOT_PROBE));
+    ck_assert_int_eq(answer_to(ask_of(0, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+    ck_assert_int_eq(answer_to(ask_of(2, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+}
+
 TEST(test_streamer_serves_one_peer_at_a_time)
 {
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
