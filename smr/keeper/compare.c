@@ -130,12 +130,15 @@ static unsigned settled_disputes(const struct keeper *self)
     return agreeing >= smr_quorum(self->electorate.voters) ? gone : 0;
 }
 
-/* A verdict ends with the peer's process, so a peer that has started again is asked again. */
+/* A verdict ends with the peer's process, so a peer that has started again is asked again. So is one
+ * whose disk had not recorded that slot yet: else nobody would notice if that disk lost it. */
 static bool has_confirmed(const struct keeper *self, wire_replica peer, wire_slot slot)
 {
-    const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
+    const struct smr_peer *known = &self->peers.known[peer];
+    const struct peer_verdict *verdict = &known->process.verdict;
     return self->votes && self->marks.opponents == 0 && verdict->is_witness &&
-           verdict->same == slot && verdict->different == 0;
+           verdict->same == slot && verdict->different == 0 &&
+           known->disk.history.position.chosen >= slot;
 }
 
 void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out)

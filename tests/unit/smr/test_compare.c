@@ -50,6 +50,19 @@ TEST(test_only_peers_that_know_the_question_are_asked)
     stand_nothing(stand);
 }
 
+TEST_LOOP(test_idle_peer_is_asked_again_until_its_disk_has_recorded_the_last_slot, 0, 2)
+{
+    const bool has_recorded = _i;
+    answer(1, (struct wire_compared_body){
+                  .state = OWN, .votes = true, .chosen = has_recorded ? SLOT : SLOT - 1});
+    stand_forget(stand);
+    stand_feed(stand, FROM(APPLIER, 0, DIGEST,
+                           .digest = {.slot = SLOT, .batch = OWN, .log = OWN, .state = OWN}));
+    if (!has_recorded)
+        stand_sent(stand, WIRE_MESSAGE_COMPARE, WIRE_ROLE_ACCEPTOR, 1);
+    stand_nothing(stand);
+}
+
 TEST(test_one_peer_that_differs_is_an_alarm_and_no_verdict)
 {
     answer(1, (struct wire_compared_body){.state = OTHER, .votes = true});
