@@ -211,6 +211,16 @@ static struct wire_seats choose_managers(struct sim *sim)
     return managers;
 }
 
+/* The operator stops a server without a topology. That matters only if it leads: another one must. */
+static void stop_leaders_without_topology(struct sim *sim)
+{
+    for (int i = sim->groups[1].first_node; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (sim_node_leads(node) && node->dir.topology.size == 0 && sim_managers_can_be_rebuilt(sim))
+            sim_machine_switch_off(sim, node, "is switched off: it has no topology");
+    }
+}
+
 /* From the directory of any server. */
 static void try_to_rebuild(struct sim *sim)
 {
@@ -222,6 +232,7 @@ static void try_to_rebuild(struct sim *sim)
     struct wire_access access = sim_access_stored(sim, any);
     const struct rebuild_input in = {&stored.shape, &access, servers, &managers};
     struct rebuild_output out = {0};
+    stop_leaders_without_topology(sim);
     for (uint32_t i = 0; i < stored.shape.map.server_count; i++)
         servers[i] = ask_server(sim, &stored.shape.map, i, &statuses[i]);
     bool is_rebuilt = stored.shape.map.cluster != 0 && rebuild(&in, &out) == REBUILD_OK;

@@ -3,12 +3,14 @@
 #include "tests/sim/sim_progress.h"
 
 #include "tests/sim/sim_repair.h"
+#include "wire/kv/move.h"
 
 #define SILENCE_MAX (5 * WIRE_SECOND) /* between near replicas with quick disks */
 #define CALLS_FOR (40 * WIRE_SECOND)  /* then clients begin no more calls */
 #define LOOK_EVERY (100 * WIRE_MS)
 
 enum { STEPS = 32 }; /* of two elections, a session and a transaction, in a row */
+enum { STEPS_A_PAGE = 4 }; /* a call reads it, another writes it, and each asks a majority */
 enum { NEW_CLIENT_CALLS = 8, STOPS_MAX = 4 };
 
 /* --- the minority ----------------------------------------------------------------------------- */
@@ -80,6 +82,8 @@ static wire_time silence_max(const struct sim *sim)
         most += w->timing.step_down;
     if (sim->chain) /* its failover may follow that of the managers */
         most += SMR_CHAIN_LEASE_MAX + WIRE_SECOND;
+    if (w->page_bytes < WIRE_MOVE_PAGE_BYTES) /* a hand-over may need a page for each key */
+        most += (wire_time)sim->workload.key_count * STEPS_A_PAGE * 2 * w->distance;
     if (w->refuses_inquiries ||
         w->old > 0) /* clients repeat a lost call to an older server seldom */
         most += 4 * CLIENT_TRY_TIMEOUT;

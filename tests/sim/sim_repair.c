@@ -5,6 +5,7 @@
 #include "smr/applier/applier.h"
 #include "smr/keeper/keeper.h"
 #include "tests/sim/sim_cluster.h"
+#include "wire/base/figures.h"
 
 #define WITNESSED_WITHIN (3 * WIRE_SECOND) /* peers have compared a replica with themselves */
 #define GAP_MAX (4 * WIRE_SECOND)          /* between two disks that go back */
@@ -67,14 +68,23 @@ static bool has_healed(struct sim *sim, const struct target *target)
     return has;
 }
 
-/* As `madkv-admin keep`. */
+static bool is_stranded(const struct sim *sim, const struct sim_node *node)
+{
+    struct client_status status = sim_health_status(sim, node);
+    struct wire_figure figure;
+    bool is = wire_figure_find(wire_writer_span(&status.figures), "acceptor.is_stranded", &figure);
+    wire_writer_free(&status.figures);
+    return is;
+}
+
+/* As `madkv-admin keep`, which refuses a stranded replica. */
 static void keep(struct sim *sim, const struct target *target, const struct sim_node *kept)
 {
     const struct wire_message order = {
         .type = WIRE_MESSAGE_ADMIN,
         .sender.group = kept->group,
         .admin = {.action = WIRE_ADMIN_KEEP, .replica = kept->replica}};
-    for (int i = 0; i < ORDERS_MAX && !has_healed(sim, target); i++) {
+    for (int i = 0; i < ORDERS_MAX && !has_healed(sim, target) && !is_stranded(sim, kept); i++) {
         sim_note(sim, "---- the operator keeps %s", kept->name);
         for (int k = 0; k < target->count; k++)
             sim_network_order(sim, target->nodes[k], &order);
@@ -161,6 +171,29 @@ void sim_repair_put_back_many(struct sim *sim)
 
 /* --- a wrong state that spreads --------------------------------------------------------------- */
 
+/* Returns true if the first replicas could catch up from the next one's log after a crash. A short
+ * log may be cut before anybody sees a difference. */
+static bool can_follow(const struct target *target, int count)
+{
+    bool can = true;
+    for (int i = 0; i < count; i++)
+        can &= target->nodes[i]->dir.durable_chosen >= target->nodes[count]->dir.durable_cut;
+    return can;
+}
+
+/* A replica forgets its disputes once it has given up its state, and may then cut a short log that
+ * the kept one still needs. As the runbook says, the operator then keeps another replica, which
+ * must have the right state by now. */
+static void keep_first(struct sim *sim, const struct target *target)
+{
+    keep(sim, target, target->nodes[0]);
+    if (!is_stranded(sim, target->nodes[0]))
+        return;
+    for (int i = 0; i < target->count; i++)
+        target->nodes[i]->is_suspect |= is_stranded(sim, target->nodes[i]);
+    keep(sim, target, target->nodes[target->count - 1]);
+}
+
 /* The first replicas stay right. The next one goes wrong, and the rest lose their states. Together
  * those are a majority. */
 void sim_repair_spread_wrong_state(struct sim *sim)
@@ -189,7 +222,7 @@ void sim_repair_spread_wrong_state(struct sim *sim)
         sim_serve_new_client(sim);
     sim_health_ask(sim);
     sim_pass(sim, WITNESSED_WITHIN);
-    bool are_down = sim_chance(sim, 600);
+    bool are_down = sim_chance(sim, 600) && can_follow(&target, right);
     for (int i = 0; i < right && are_down; i++)
         sim_node_crash(sim, target.nodes[i]);
     for (int i = right + 1; i < target.count; i++) {
@@ -206,7 +239,7 @@ void sim_repair_spread_wrong_state(struct sim *sim)
         sim_node_start(sim, target.nodes[i]);
     sim_health_ask(sim);
     sim_pass(sim, SETTLED_WITHIN);
-    keep(sim, &target, target.nodes[0]);
+    keep_first(sim, &target);
     sim_converge(sim);
     for (int i = 0; i < target.count; i++) {
         target.nodes[i]->diverges = target.nodes[i]->is_suspect = false;
