@@ -41,7 +41,7 @@ struct missing {
     int count; /* counters that are zero */
 };
 
-/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires them. */
+/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires most. */
 static bool may_be_zero(const char *name)
 {
     static const char *const names[] = {
@@ -83,10 +83,16 @@ static int report(const struct smr_counters *counters, const struct sim_happenin
     return missing.count;
 }
 
+/* Fewer than one life in 30,000 has these. The scene long_fetch forces the first, and no real cluster can have the second. */
+static bool is_too_rare(const char *name)
+{
+    return strcmp(name, "stops_for_transfer") == 0 || strcmp(name, "stops_for_sessions") == 0;
+}
+
 static void print_if_zero(void *context, const char *name, uint64_t value)
 {
     (void)context;
-    if (value == 0)
+    if (value == 0 && !is_too_rare(name))
         printf("%s never happened\n", name);
 }
 

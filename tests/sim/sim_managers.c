@@ -216,7 +216,8 @@ static void stop_leaders_without_topology(struct sim *sim)
 {
     for (int i = sim->groups[1].first_node; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
-        if (sim_node_leads(node) && node->dir.topology.size == 0 && sim_managers_can_be_rebuilt(sim))
+        if (sim_node_leads(node) && node->dir.topology.size == 0 &&
+            sim_managers_can_be_rebuilt(sim))
             sim_machine_switch_off(sim, node, "is switched off: it has no topology");
     }
 }

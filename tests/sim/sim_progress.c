@@ -9,7 +9,7 @@
 #define CALLS_FOR (40 * WIRE_SECOND)  /* then clients begin no more calls */
 #define LOOK_EVERY (100 * WIRE_MS)
 
-enum { STEPS = 32 }; /* of two elections, a session and a transaction, in a row */
+enum { STEPS = 32 };       /* of two elections, a session and a transaction, in a row */
 enum { STEPS_A_PAGE = 4 }; /* a call reads it, another writes it, and each asks a majority */
 enum { NEW_CLIENT_CALLS = 8, STOPS_MAX = 4 };
 

@@ -10,6 +10,7 @@
 #define STEP_WITHIN (20 * WIRE_SECOND)
 #define WITNESSED_WITHIN (3 * WIRE_SECOND) /* peers have compared a replica with themselves */
 #define TEMPTED_FOR (600 * WIRE_MS)        /* a candidate waits twice as long for promises */
+#define LONG_FETCH_DISTANCE (75 * WIRE_MS) /* the fetch ends between two timeouts for silence */
 
 /* Runs event by event until the condition holds. */
 #define AWAIT(sim, condition)                                                                      \
@@ -124,6 +125,36 @@ static bool abandon_fetch(struct sim *sim)
         sim_fail(sim, "%s has installed a snapshot, which the scene must prevent", late->name);
     set_cut(sim, late, wrong, false);
     sim_await_repair(sim, "the replica whose state went wrong");
+    return true;
+}
+
+/* --- a majority waits for a long fetch -------------------------------------------------------- */
+
+static void send_tiny_pieces(struct sim *sim)
+{
+    keep_short_tail(sim);
+    sim->weather.checkpointing.piece_bytes = 1;
+}
+
+/* A follower of Raft stores no entry before it has the snapshot, and each byte of the image takes
+ * a round trip. `status` must name the replica that is behind. */
+static bool fetch_for_long(struct sim *sim)
+{
+    struct sim_node *leader = after_leader(sim, 0);
+    struct sim_node *dead = after_leader(sim, 1);
+    struct sim_node *late = after_leader(sim, 2);
+    const wire_slot held = smr_keeper_chosen(late->roles.acceptor);
+    const uint64_t stops = sim->happenings->stops_for_transfer;
+    switch_off(sim, late);
+    write_by_new_client(sim);
+    cut_log(sim, leader, held + 1);
+    switch_off(sim, dead);
+    sim->weather.distance = LONG_FETCH_DISTANCE;
+    switch_on(late);
+    sim_serve_new_client(sim);
+    if (sim->happenings->stops_for_transfer == stops)
+        sim_fail(sim, "calls do not wait for the fetch of %s", late->name);
+    switch_on(dead);
     return true;
 }
 
@@ -285,6 +316,7 @@ enum {
 
 static const struct sim_script scripts[] = {
     {"abandoned_fetch", MAJORITIES, keep_short_tail, abandon_fetch},
+    {"long_fetch", 1U << WIRE_PROTOCOL_RAFT, send_tiny_pieces, fetch_for_long},
     {"missed_promises", ELECTED, allow_resizing, sim_only_voter_miss_promises},
     {"damaged_open_slot", CHAINS, NULL, damage_open_slot},
     {"damaged_chosen_slot", CHAINS, NULL, damage_chosen_slot},
