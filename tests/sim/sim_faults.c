@@ -177,10 +177,12 @@ static void lose_disk(struct sim *sim)
 }
 
 /* So long after a leader died there must be another one, if nothing else is wrong: followers bear a silence of
- * silence_max at most, and a first campaign may come to nothing. Of Raft it may split the votes, and takes its time. */
+ * silence_max at most, and a first campaign may come to nothing. Of Raft it may split the votes, and takes its time.
+ * Rivals of QuePaxa decide slots without a leader, until one has won four in a row, with three round trips each. */
 static wire_time leaderless_max(const struct sim *sim)
 {
-    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask;
+    wire_time wins = sim->quepaxa ? 2 * sim->weather.distance * 4 * 3 : 0;
+    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask + wins;
 }
 
 static void crash_leader(struct sim *sim)
