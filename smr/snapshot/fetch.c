@@ -155,18 +155,20 @@ static wire_time patience(const struct smr_fetch *self)
 }
 
 /* Returns when the fetch leaves a silent peer. The group may need this replica for its majority. So if another peer could
- * send a snapshot now, the fetch waits only for about as long as starting over would take. */
+ * send a snapshot now, the fetch waits only for about as long as starting over would take. It waits so long once after a
+ * piece, and not again for each peer that it tries. */
 static wire_time leaves_at(const struct smr_fetch *self)
 {
     wire_time latest = self->asked + (self->timing.silence << self->lost);
-    wire_time silent_since = wire_time_max(self->asked, self->piece_at);
+    wire_time silent_since = wire_time_max(self->alone_since, self->piece_at);
     uint64_t resumed_bytes = self->at.totals.bytes > self->bytes ? self->at.totals.bytes - self->bytes : 0;
     wire_time cost = self->spent + self->quickest + (wire_time)(resumed_bytes / RESUMED_BYTES_A_MS) * WIRE_MS;
     if (!self->has_idle_offer)
         return latest;
     if (self->at.snapshot == 0)
         return self->asked + 2 * self->timing.resend;
-    return wire_time_min(latest, silent_since + self->timing.piece + (cost << self->lost));
+    wire_time due = wire_time_max(silent_since + (cost << self->lost), self->asked + (self->quickest << self->lost));
+    return wire_time_min(latest, due + self->timing.piece);
 }
 
 /* Probes are small, so they do not back off as the question does. */

@@ -11,6 +11,8 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
     ("fetch waits for a source that died halfway", FETCH, "wire_time_min(latest,", "wire_time_max(latest,",
      "unit-smr"),
     ("fetch drops a slow peer's first piece", FETCH, "owes_since[peer] == 0", "owes_since[peer] >= 0", "unit-smr"),
+    ("fetch waits for each dead peer anew", FETCH, "wire_time_max(self->alone_since, self->piece_at)",
+     "wire_time_max(self->asked, self->piece_at)", "unit-smr"),
     ("fetch counts an outage as work", FETCH, "self->repeats = 1;", "", "unit-smr"),
     ("fetch never comes to the leader", FETCH, "self->tried | 1u << peer", "0", "unit-smr"),
     ("fetch leaves a slow peer for a busy one", FETCH, "|= !denied->busy &&", "|=", "unit-smr"),

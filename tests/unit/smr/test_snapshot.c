@@ -160,6 +160,32 @@ TEST_LOOP(test_snapshot_soon_goes_on_elsewhere_if_its_source_dies_halfway, 0, 2)
     ck_assert_uint_gt(asked[1], 0);
 }
 
+/* The pieces have taken 3 s. Then their source dies, and so has the next peer. */
+TEST(test_snapshot_waits_for_as_long_as_it_has_worked_only_once)
+{
+    replica_count = 5;
+    stand_free(fetcher);
+    begin_fetcher();
+    want(WIRE_NO_REPLICA);
+    carry(await_ask());
+    for (int i = 0; i < 4; i++) {
+        const struct wire_message *ask = await_ask();
+        fetcher->now += 750 * WIRE_MS;
+        carry(ask);
+    }
+    wire_time left_at[2] = {0};
+    while (counters()->servers_given_up < 2) {
+        left_at[counters()->servers_given_up] = fetcher->now;
+        want_later(0, 0);
+        for (wire_replica peer = 1; peer < replica_count; peer++)
+            stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                                     .snapshot_denied = {.peer = peer, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}));
+        stand_pass(fetcher, 100 * WIRE_MS);
+    }
+    ck_assert_int_gt(left_at[0], 6 * WIRE_SECOND);
+    ck_assert_int_lt(left_at[1] - left_at[0], 2 * WIRE_SECOND);
+}
+
 /* On slow links each peer is left before its first piece arrives. */
 TEST(test_snapshot_takes_a_late_first_piece_of_a_peer_that_it_has_left)
 {
