@@ -246,6 +246,12 @@ const struct smr_counters *smr_applier_counters(struct smr_role applier)
     return &((struct applier *)applier.self)->counters;
 }
 
+bool smr_applier_is_paused(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    return ((struct applier *)applier.self)->pause.id != 0;
+}
+
 wire_slot smr_applier_applied(struct smr_role applier)
 {
     assert(applier.ops == &applier_ops);

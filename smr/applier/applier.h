@@ -40,6 +40,8 @@ wire_slot smr_applier_applied(struct smr_role applier);
 uint64_t smr_applier_log_time_ms(struct smr_role applier);
 /* Whether it waits between two commands of the next slot, so that its state is that of no slot. */
 bool smr_applier_is_amid_batch(struct smr_role applier);
+/* For a backup (smr/applier/pause.h). */
+bool smr_applier_is_paused(struct smr_role applier);
 /* Over machine, sessions and log time. */
 uint64_t smr_applier_digest(struct smr_role applier);
 

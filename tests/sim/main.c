@@ -41,7 +41,15 @@ struct missing {
     int count; /* counters that are zero */
 };
 
-/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires most. */
+/* Fewer than one life in 30,000 has these. The scene long_fetch forces the first, and the others need settings that only the
+ * simulator has. */
+static bool is_too_rare(const char *name)
+{
+    return strcmp(name, "stops_for_transfer") == 0 || strcmp(name, "stops_for_sessions") == 0 ||
+           strcmp(name, "stops_for_haste") == 0;
+}
+
+/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires them. */
 static bool may_be_zero(const char *name)
 {
     static const char *const names[] = {
@@ -51,7 +59,7 @@ static bool may_be_zero(const char *name)
         "lost_decisions",    /* QuePaxa: all messages with a decision get lost */
         "losses_accepted",   /* a lone replica with managers goes on without its disk */
         "move_renewals",     /* a move of hash slots outlasts the source's hold */
-        "stops_for_transfer", "stops_for_removal", "stops_for_sessions", "stops_for_upgrade", /* sim_stops.c */
+        "stops_for_removal", "stops_for_upgrade", /* sim_stops.c */
         "lost_disks_found",  /* likewise */
         "reads_overtaken",   /* a later leader's slots come before a read that was on its way */
     };
@@ -65,7 +73,7 @@ static bool may_be_zero(const char *name)
 static void visit(void *context, const char *name, uint64_t value)
 {
     struct missing *missing = context;
-    bool excused = may_be_zero(name);
+    bool excused = may_be_zero(name) || is_too_rare(name);
     printf("  %-22s %12" PRIu64 "%s\n", name, value,
            value > 0 ? "" : excused ? "  (rare)" : "  NEVER HAPPENED");
     missing->count += value == 0 && !excused;
@@ -81,12 +89,6 @@ static int report(const struct smr_counters *counters, const struct sim_happenin
     printf("what the replicas did:\n");
     smr_counters_each(counters, visit, &missing);
     return missing.count;
-}
-
-/* Fewer than one life in 30,000 has these. The scene long_fetch forces the first, and no real cluster can have the second. */
-static bool is_too_rare(const char *name)
-{
-    return strcmp(name, "stops_for_transfer") == 0 || strcmp(name, "stops_for_sessions") == 0;
 }
 
 static void print_if_zero(void *context, const char *name, uint64_t value)

@@ -86,6 +86,7 @@ struct sim_happenings {
     X(stops_for_transfer) /* ... a needed replica catches up, ... */                               \
     X(stops_for_removal)  /* ... a write's partition was removed, ... */                           \
     X(stops_for_sessions) /* ... one client needs more sessions than a group keeps, ... */         \
+    X(stops_for_haste)    /* ... hasty clients keep a pause from ending, ... */                    \
     X(stops_for_upgrade)  /* ... a replica's version is unknown */                                 \
     X(lost_disks_found)   /* groups that went on when their lost disks were put back */            \
     X(salvages)           /* lives that only a salvage could continue */                           \

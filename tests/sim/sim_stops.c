@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #include "client/core/core_inside.h"
+#include "smr/applier/applier.h"
 #include "tests/sim/sim_progress.h"
 #include "tests/sim/sim_repair.h"
 #include "tools/monitor/trouble.h"
@@ -83,6 +84,19 @@ static bool has_too_few_sessions(const struct sim *sim, const struct sim_cluster
             return true;
     }
     return false;
+}
+
+/* A pause ends by log time, which stands still while proposers compete. Only the simulator's hasty
+ * clients keep them competing although the leader answers. */
+static bool has_hasty_clients(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    bool is_paused = false;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        is_paused |= node->alive && !node->is_unhealed && node->roles.applier.ops != NULL &&
+                     smr_applier_is_paused(node->roles.applier);
+    }
+    return is_paused && sim->weather.is_hasty;
 }
 
 /* The absent replica may run an older version. Only a founder knows that the group is new. */
@@ -181,6 +195,15 @@ static bool start_replicas(struct sim *sim, struct sim_cluster_group *group)
     return sim_minority_heal(sim);
 }
 
+static bool hedge_as_shipped(struct sim *sim, struct sim_cluster_group *group)
+{
+    (void)group;
+    sim->weather.is_hasty = false;
+    for (int i = 0; i < sim->client_count; i++)
+        sim->clients[i].core->hedges_at_once = false;
+    return true;
+}
+
 /* --- the table -------------------------------------------------------------------------------- */
 
 #define NO_PROBLEM NOTICE_KIND_END /* the cluster is well, and only that client waits */
@@ -199,6 +222,7 @@ static const struct stop {
     {is_catching_up, TROUBLE_BEHIND, NULL, COUNTER(stops_for_transfer)},
     {was_removed_amid_write, NO_PROBLEM, NULL, COUNTER(stops_for_removal)},
     {has_too_few_sessions, NO_PROBLEM, NULL, COUNTER(stops_for_sessions)},
+    {has_hasty_clients, NO_PROBLEM, hedge_as_shipped, COUNTER(stops_for_haste)},
 };
 
 static bool names(const struct picture_trouble *found, size_t count, enum trouble_kind problem,
