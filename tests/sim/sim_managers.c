@@ -67,8 +67,38 @@ static bool have_joined(const struct sim *sim)
     return have;
 }
 
+static const struct sim_node *seat_in(const struct sim *sim, const struct wire_map *map,
+                                      uint32_t index)
+{
+    const uint32_t partition = index / map->server_rf;
+    const int group = sim_group_find(sim, partition, sim->shape.lifecycles[partition].incarnation);
+    assert(group >= 0);
+    return &sim->nodes[sim->groups[group].first_node + (int)(index % map->server_rf)];
+}
+
+/* A server whose disk is lost cannot join without managers. One that has just moved is lost, too,
+ * and so is one without a topology, as the refusal of a rebuild advises. */
+static bool is_lost(const struct sim *sim, const struct wire_map *map, uint32_t index)
+{
+    const struct sim_directory *dir = &seat_in(sim, map, index)->dir;
+    return dir->identity.cluster == 0 || dir->host != sim_host_of(map->servers[index].address) ||
+           dir->topology.size == 0;
+}
+
+static bool finds_majorities(const struct sim *sim, const struct wire_map *map)
+{
+    bool finds = true;
+    for (uint32_t first = 0; first < map->server_count; first += map->server_rf) {
+        int found = 0;
+        for (uint32_t i = first; i < first + map->server_rf; i++)
+            found += !is_lost(sim, map, i);
+        finds &= found > map->server_rf / 2;
+    }
+    return finds;
+}
+
 /* A rebuild reads one directory, which must have the newest list of clients and a topology with life
- * cycles. A server that has not heard the managers since their first moments lacks those. */
+ * cycles, in which it finds a majority of each partition. A server that has not heard the managers since their first moments lacks those. */
 static bool has_fit_directory(const struct sim *sim)
 {
     uint64_t newest = 0;
@@ -77,7 +107,8 @@ static bool has_fit_directory(const struct sim *sim)
         struct wire_topology stored = sim_roles_stored_topology(sim, &sim->nodes[i]);
         uint64_t version = sim->nodes[i].dir.access_version;
         if (version >= newest) {
-            has = stored.shape.has_lifecycles || (has && version == newest);
+            has = (stored.shape.has_lifecycles && finds_majorities(sim, &stored.shape.map)) ||
+                  (has && version == newest);
             newest = version;
         }
         wire_topology_free(&stored);
@@ -176,22 +207,17 @@ static bool has_lost_orders(struct sim *sim, const struct wire_shape *rebuilt)
     return has_lost;
 }
 
-/* A server whose disk is lost cannot join without managers. One that has just moved is lost, too,
- * and so is one without a topology, as the refusal of a rebuild advises. */
 static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *map, uint32_t index,
                                         struct client_status *status)
 {
-    const struct sim_cluster_group *group = sim_group_newest(sim, index / map->server_rf);
-    const struct sim_node *seat = &sim->nodes[group->first_node + (int)(index % map->server_rf)];
+    const struct sim_node *seat = seat_in(sim, map, index);
     const struct sim_node *asked = sim_node_at(sim, sim_host_of(map->servers[index].address));
-    bool has_moved = seat->dir.host != sim_host_of(map->servers[index].address);
     if (asked == seat && seat->dir.topology.size == 0)
         asked = NULL; /* the operator stops it: see empty_silent_servers */
     *status = sim_health_status(sim, asked);
     if (asked != NULL && sim->admin.changes_access) /* as actors/net/key_list.c does */
         wire_figure_number(&status->figures, "keys.version", asked->dir.access_version);
-    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0 || has_moved ||
-                                              seat->dir.topology.size == 0,
+    return (struct rebuild_server){.is_lost = is_lost(sim, map, index),
                                    .sender = status->sender,
                                    .figures = wire_writer_span(&status->figures)};
 }
