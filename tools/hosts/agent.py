@@ -38,7 +38,6 @@ TAIL_BYTES = 1 << 20     # of a log, for its last lines
 HEAD_BYTES = 1 << 16     # of a log, for the node's first start
 BLANK_BYTES_MAX = 1 << 20   # of the log of a node that never joined its cluster
 LISTENS = "0A"           # state of a socket in /proc/net/tcp
-UTF16_MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 Request = dict[str, Any]
 
@@ -55,12 +54,25 @@ def read_bytes(path: str) -> bytes:
         return b""
 
 
+def read_written(path: str) -> str:
+    """Reads a file that a program or the kernel wrote. Returns "" if there is no such file."""
+    return read_bytes(path).decode(errors="surrogateescape")
+
+
+def encoding_of(saved: bytes) -> str:
+    """Returns the encoding in which an editor saved a text, by the rule of wire/cli/text.h."""
+    if saved.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return "utf-16"
+    if b"\0" in saved[:2]:
+        return "utf-16-be" if saved[0] == 0 else "utf-16-le"
+    return "utf-8-sig" if saved.startswith(codecs.BOM_UTF8) else "utf-8"
+
+
 def read(path: str) -> str:
-    """Returns "" if there is no such file. A byte-order mark selects the encoding, and is dropped."""
+    """Reads a file that a person may have saved. Returns "" if there is no such file."""
     saved = read_bytes(path)
-    if saved.startswith(UTF16_MARKS):
-        return saved.decode("utf-16", "replace")
-    return saved.decode("utf-8-sig", "surrogateescape")
+    encoding = encoding_of(saved)
+    return saved.decode(encoding, "replace" if encoding.startswith("utf-16") else "surrogateescape")
 
 
 def replace(path: str, text: str, mode: int = 0o644) -> None:
@@ -131,7 +143,7 @@ def nodes_running() -> Iterator[tuple[int, str, dict[str, str]]]:
     """Yields pid, program and flags of each manager and server of this user. backer_path is made absolute."""
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError):   # it has ended, or is another user's
-            program, *words = read(f"/proc/{pid}/cmdline").split("\0")
+            program, *words = read_written(f"/proc/{pid}/cmdline").split("\0")
             if os.path.basename(program) in PROGRAMS.values():
                 flags = {word[2:].replace("-", "_"): value for word, value in zip(words, words[1:])
                          if word.startswith("--")}
@@ -142,7 +154,7 @@ def nodes_running() -> Iterator[tuple[int, str, dict[str, str]]]:
 def variable_of(pid: int, name: str) -> str:
     """A variable of a process's environment; "" if it has none or has ended."""
     with contextlib.suppress(OSError):
-        for entry in read(f"/proc/{pid}/environ").split("\0"):
+        for entry in read_written(f"/proc/{pid}/environ").split("\0"):
             if entry.startswith(name + "="):
                 return entry.partition("=")[2]
     return ""
@@ -424,7 +436,7 @@ class Tree(Host):
 
     def _log(self, name: str, lines: int) -> str:
         if not lines:
-            return read(f"{self.data}{name}.log")
+            return read_written(f"{self.data}{name}.log")
         with contextlib.suppress(FileNotFoundError, NotADirectoryError), open(f"{self.data}{name}.log", "rb") as log:
             log.seek(max(0, os.fstat(log.fileno()).st_size - TAIL_BYTES))
             return b"".join(log.readlines()[-lines:]).decode(errors="replace")
@@ -492,9 +504,9 @@ class Systemd(Host):
         return f"{PROGRAMS[name[0]]}@{name}.service"
 
     def _is_readable(self, stem: str) -> bool:
-        """Whether systemd can read that file of settings. It knows no byte-order mark."""
+        """Whether systemd can read that file of settings. It knows only UTF-8 without a byte-order mark."""
         path = f"{self.SETTINGS}/{stem}.env"
-        return os.path.exists(path) and not read_bytes(path).startswith((codecs.BOM_UTF8, *UTF16_MARKS))
+        return os.path.exists(path) and encoding_of(read_bytes(path)) == "utf-8"
 
     def _variable(self, name: str) -> str:
         values = re.findall(rf"^{name}=(.*)$", read(f"{self.SETTINGS}/cluster.env"), re.M)

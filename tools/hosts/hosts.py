@@ -3,7 +3,6 @@
 Whatever the file alone shows to be wrong is reported with its line, before any host is asked.
 """
 
-import codecs
 import collections
 import ipaddress
 import os
@@ -11,6 +10,7 @@ import re
 import typing
 
 import programs
+from agent import encoding_of
 from layout import (MANAGERS, MULTIPAXOS, PROTOCOLS, Founding, Place, Places, group_of, in_order, managers_of,
                     replica_of, servers_of, size_of)
 
@@ -51,19 +51,11 @@ def command_text(command: str) -> str:
     return f"madkv-cluster {command}" if programs.IS_INSTALLED else f"just cluster::{command}"
 
 
-def decode(saved: bytes) -> str:
-    """The text of a file, whichever editor saved it; as wire/cli/text.h does it."""
-    if saved.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return saved.decode("utf-16")
-    if b"\0" in saved[:2]:
-        return saved.decode("utf-16-be" if saved[0] == 0 else "utf-16-le")
-    return saved.decode("utf-8-sig")
-
-
 def read_text(path: str) -> str:
     try:
         with open(path, "rb") as file:
-            text = decode(file.read())
+            saved = file.read()
+        text = saved.decode(encoding_of(saved))
     except OSError as error:
         raise HostsError(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:

@@ -49,14 +49,14 @@ class AgentTest(unittest.TestCase):
             self.assertEqual(agent.end({"s0.1": deaf.pid}, is_gentle=False), [])   # it has ended
             self.assertEqual(deaf.wait(), -signal.SIGKILL)
 
-    def test_settings_with_a_byte_order_mark_are_read_and_written_again_for_systemd(self):
-        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+    def test_settings_in_another_encoding_are_read_and_written_again_for_systemd(self):
+        for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
             with self.subTest(encoding), tempfile.TemporaryDirectory() as folder, unittest.mock.patch.multiple(
                     agent.Systemd, SETTINGS=folder, UNITS=folder, PRIVATE=f"{folder}/none/"), \
                     unittest.mock.patch.object(agent.Host, "look", return_value={"nodes": {}}):
                 host, path = agent.Systemd.__new__(agent.Systemd), pathlib.Path(folder, "cluster.env")
                 host.data = folder
-                path.write_text("\ufeffMORE_FLAGS=--own\r\nMANAGER_ADDRS=a:1\r\n# Zoë\r\n", encoding)
+                path.write_text("MORE_FLAGS=--own\r\nMANAGER_ADDRS=a:1\r\n# Zoë\r\n", encoding)
                 self.assertEqual(host.look({"names": []})["manager_addrs"], "")
                 host.configure({"cluster": {"MANAGER_ADDRS": "a:1", "MORE_FLAGS": ""}})
                 self.assertEqual(path.read_bytes(), "MANAGER_ADDRS=a:1\nMORE_FLAGS=--own\n# Zoë\n".encode())
@@ -65,7 +65,7 @@ class AgentTest(unittest.TestCase):
     def test_key_file_has_the_same_digest_and_secrets_in_each_encoding(self):
         with tempfile.TemporaryDirectory() as folder:
             path, found = pathlib.Path(folder, "cluster.key"), set()
-            for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+            for encoding in ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
                 path.write_text("madkv-secret-one\n", encoding)
                 found.add((agent.digest(str(path)), *agent.secrets_in(folder)))
         self.assertEqual([len(each) for each in found], [2])
