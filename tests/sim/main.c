@@ -41,39 +41,43 @@ struct missing {
     int count; /* counters that are zero */
 };
 
-/* Fewer than one life in 30,000 has these. The scene long_fetch forces the first, and the others need settings that only the
- * simulator has. */
-static bool is_too_rare(const char *name)
-{
-    return strcmp(name, "stops_for_transfer") == 0 || strcmp(name, "stops_for_sessions") == 0 ||
-           strcmp(name, "stops_for_haste") == 0;
-}
+enum rarity {
+    COMMON,
+    RARE,      /* in fewer than one life of 200, so 1,200 may lack it; tests/sim/nightly requires it */
+    VERY_RARE, /* in fewer than one life of 30,000, so no search requires it */
+};
 
-/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires them. */
-static bool may_be_zero(const char *name)
+static enum rarity rarity_of(const char *event)
 {
-    static const char *const names[] = {
-        "snapshots_dropped", /* the log was quicker than a whole snapshot */
-        "bases_discarded",   /* a snapshot finds no room beside the old state */
-        "withheld_passes",   /* megabytes are on their way to a chain's successor */
-        "lost_decisions",    /* QuePaxa: all messages with a decision get lost */
-        "losses_accepted",   /* a lone replica with managers goes on without its disk */
-        "move_renewals",     /* a move of hash slots outlasts the source's hold */
-        "stops_for_removal", "stops_for_upgrade", /* sim_stops.c */
-        "lost_disks_found",  /* likewise */
-        "reads_overtaken",   /* a later leader's slots come before a read that was on its way */
+    static const struct {
+        const char *event;
+        enum rarity rarity;
+    } events[] = {
+        {"snapshots_dropped", RARE},       /* the log was quicker than a whole snapshot */
+        {"bases_discarded", RARE},         /* a snapshot finds no room beside the old state */
+        {"withheld_passes", RARE},         /* megabytes are on their way to a chain's successor */
+        {"lost_decisions", RARE},          /* QuePaxa: all messages with a decision get lost */
+        {"losses_accepted", RARE},         /* a lone replica with managers goes on without its disk */
+        {"move_renewals", RARE},           /* a move of hash slots outlasts the source's hold */
+        {"reads_overtaken", RARE},         /* a later leader's slots come before a read that was on its way */
+        {"stops_for_removal", RARE},       /* sim_stops.c */
+        {"stops_for_upgrade", RARE},       /* likewise */
+        {"lost_disks_found", RARE},        /* likewise */
+        {"stops_for_transfer", VERY_RARE}, /* the scene long_fetch forces it */
+        {"stops_for_sessions", VERY_RARE}, /* it needs a setting that only the simulator has */
+        {"stops_for_haste", VERY_RARE},    /* likewise */
     };
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(names[i], name) == 0)
-            return true;
+    for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
+        if (strcmp(events[i].event, event) == 0)
+            return events[i].rarity;
     }
-    return false;
+    return COMMON;
 }
 
 static void visit(void *context, const char *name, uint64_t value)
 {
     struct missing *missing = context;
-    bool excused = may_be_zero(name) || is_too_rare(name);
+    bool excused = rarity_of(name) != COMMON;
     printf("  %-22s %12" PRIu64 "%s\n", name, value,
            value > 0 ? "" : excused ? "  (rare)" : "  NEVER HAPPENED");
     missing->count += value == 0 && !excused;
@@ -94,7 +98,7 @@ static int report(const struct smr_counters *counters, const struct sim_happenin
 static void print_if_zero(void *context, const char *name, uint64_t value)
 {
     (void)context;
-    if (value == 0 && !is_too_rare(name))
+    if (value == 0 && rarity_of(name) != VERY_RARE)
         printf("%s never happened\n", name);
 }
 

@@ -67,39 +67,37 @@ static bool have_joined(const struct sim *sim)
     return have;
 }
 
-static const struct sim_node *seat_in(const struct sim *sim, const struct wire_map *map,
-                                      uint32_t index)
+static const struct sim_node *seat_in(struct sim *sim, const struct wire_map *map, uint32_t index)
 {
-    const uint32_t partition = index / map->server_rf;
-    const int group = sim_group_find(sim, partition, sim->shape.lifecycles[partition].incarnation);
-    assert(group >= 0);
-    return &sim->nodes[sim->groups[group].first_node + (int)(index % map->server_rf)];
+    const struct sim_cluster_group *group = sim_group_newest(sim, index / map->server_rf);
+    return &sim->nodes[group->first_node + (int)(index % map->server_rf)];
 }
 
 /* A server whose disk is lost cannot join without managers. One that has just moved is lost, too,
  * and so is one without a topology, as the refusal of a rebuild advises. */
-static bool is_lost(const struct sim *sim, const struct wire_map *map, uint32_t index)
+static bool is_lost(struct sim *sim, const struct wire_map *map, uint32_t index)
 {
     const struct sim_directory *dir = &seat_in(sim, map, index)->dir;
     return dir->identity.cluster == 0 || dir->host != sim_host_of(map->servers[index].address) ||
            dir->topology.size == 0;
 }
 
-static bool finds_majorities(const struct sim *sim, const struct wire_map *map)
+static bool finds_majorities(struct sim *sim, const struct wire_map *map)
 {
     bool finds = true;
     for (uint32_t first = 0; first < map->server_count; first += map->server_rf) {
-        int found = 0;
+        unsigned found = 0;
         for (uint32_t i = first; i < first + map->server_rf; i++)
             found += !is_lost(sim, map, i);
-        finds &= found > map->server_rf / 2;
+        finds &= found >= smr_quorum(map->server_rf);
     }
     return finds;
 }
 
-/* A rebuild reads one directory, which must have the newest list of clients and a topology with life
- * cycles, in which it finds a majority of each partition. A server that has not heard the managers since their first moments lacks those. */
-static bool has_fit_directory(const struct sim *sim)
+/* A rebuild reads one directory. That needs the newest list of clients, and a topology that has
+ * life cycles and finds a majority of each partition. A server that has not heard the managers
+ * since their first moments lacks those. */
+static bool has_fit_directory(struct sim *sim)
 {
     uint64_t newest = 0;
     bool has = false;
@@ -116,7 +114,7 @@ static bool has_fit_directory(const struct sim *sim)
     return has;
 }
 
-bool sim_managers_can_be_rebuilt(const struct sim *sim)
+bool sim_managers_can_be_rebuilt(struct sim *sim)
 {
     return !sim->chain && sim->shape.orders == 0 && have_joined(sim) && has_fit_directory(sim);
 }

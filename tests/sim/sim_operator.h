@@ -80,7 +80,7 @@ static inline bool sim_operator_has_work(const struct sim_operator *self)
 /* Returns how many managers the life may come to have. */
 uint8_t sim_managers_max(const struct sim *sim);
 /* Returns true if a rebuild must succeed. */
-bool sim_managers_can_be_rebuilt(const struct sim *sim);
+bool sim_managers_can_be_rebuilt(struct sim *sim);
 /* The operator looks at a founded cluster. */
 void sim_managers_look(struct sim *sim);
 
