@@ -529,11 +529,12 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
     }
     memset(self->owes_since, 0, sizeof self->owes_since);
     self->took = now - self->asked;
-    /* An outage counts only once leaving a peer has cost work. */
+    /* Starting over would not cost an outage again, nor a pause of this thread, which repeats nothing meanwhile. But if no
+     * doubling of the patience was enough, the peers are that slow. */
     wire_time longest = self->timing.piece + smr_snapshot_longest_transfer(buf_span(m->payload).size);
-    wire_time cost = self->lost > 0 ? self->took : wire_time_min(self->took, longest);
+    wire_time cost = self->lost == LOST_MAX ? self->took : wire_time_min(self->took, longest);
     self->quickest = self->quickest == 0 ? cost : wire_time_min(self->quickest, cost);
-    self->spent += self->repeats == 0 ? cost : 0;
+    self->spent += self->repeats == 0 && now <= self->repeat_at ? cost : 0;
     self->slack = wire_time_min(self->slack, 2 * self->took);
     self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
     struct span payload = buf_span(m->payload);

@@ -227,6 +227,35 @@ TEST(test_snapshot_does_not_wait_longer_for_a_peer_whose_first_piece_was_late)
     ck_assert_int_lt(fetcher->now - died, 3 * WIRE_SECOND / 2);
 }
 
+/* The fetch has lost a begun snapshot, so it is twice as patient. Then its own thread pauses. */
+TEST(test_snapshot_does_not_wait_longer_for_a_peer_after_a_pause_of_its_own)
+{
+    want(1);
+    carry(await_ask());
+    const struct wire_message *ask = NULL;
+    while (counters()->fetches_restarted == 0) {
+        want(1);
+        stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                                 .snapshot_denied = {.peer = 1, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT + 1}));
+        ask = await_ask();
+        if (ask->snapshot_ask.peer == 1 && ask->snapshot_ask.snapshot == SLOT)
+            stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                                     .snapshot_denied = {.peer = 1, .snapshot = SLOT, .newest = SLOT + 1}));
+    }
+    ask = await_ask();
+    fetcher->now += 4 * WIRE_SECOND;
+    carry(ask);
+    ck_assert_uint_eq(counters()->pieces_staged, 2);
+    wire_time died = fetcher->now;
+    while (counters()->servers_given_up == 1) {
+        want(1);
+        stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                                 .snapshot_denied = {.peer = 2, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}));
+        stand_pass(fetcher, 100 * WIRE_MS);
+    }
+    ck_assert_int_lt(fetcher->now - died, 7 * WIRE_SECOND / 2);
+}
+
 TEST(test_snapshot_is_fetched_from_the_leader_if_many_far_peers_have_none)
 {
     replica_count = 7;
