@@ -499,6 +499,8 @@ bool lease_binds(const struct keeper *self, wire_time now, wire_replica candidat
 uint64_t lease_left(const struct keeper *self, wire_time now);
 /* Whether a leader that the candidate is not holds a lease of this acceptor. */
 bool lease_leader_lives(const struct keeper *self, wire_time now, wire_replica candidate);
+/* Whether the candidate should not begin to campaign: for that lease, or for one that a restart may have forgotten. */
+bool lease_forbids_campaign(const struct keeper *self, wire_time now, wire_replica candidate);
 /* Somebody else was promised its ballot lately, and may be about to lead. */
 bool lease_candidate_lives(const struct keeper *self, wire_time now, wire_replica candidate);
 /* Whether the ballot of a message from a proposer is its own: it speaks for the replica it names. */

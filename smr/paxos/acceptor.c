@@ -19,7 +19,7 @@ static void receive_ask(struct keeper *self, wire_time now, const struct wire_me
     if (!ballot_less(self->hard.promised, m->ask.ballot) ||
         lease_candidate_lives(self, now, m->ask.ballot.replica))
         verdict = WIRE_VERDICT_PROMISED;
-    else if (lease_leader_lives(self, now, m->ask.ballot.replica))
+    else if (lease_forbids_campaign(self, now, m->ask.ballot.replica))
         verdict = WIRE_VERDICT_LEADER_LIVES;
     else if (m->sender.replica != self->self.replica && is_behind(self, m->ask.chosen))
         verdict = WIRE_VERDICT_BEHIND;

@@ -44,7 +44,7 @@ RAFT_MUTANTS: list[tuple[str, ...]] = [
      "    if (is_up_to_date(self, &candidate, out))\n        return WIRE_VERDICT_YES;",
      "    if (candidate.last > 0)\n        return WIRE_VERDICT_YES;", "unit-smr"),
     ("Raft: pre-vote against a leader that lives", ACCEPTOR,
-     "    if (lease_leader_lives(self, now, replica))\n        return WIRE_VERDICT_LEADER_LIVES;\n",
+     "    if (lease_forbids_campaign(self, now, replica))\n        return WIRE_VERDICT_LEADER_LIVES;\n",
      "", "unit-smr"),
     ("Raft: a leader deposed by a vote for another candidate of its term", PROPOSER,
      "by.replica != self->self.replica && (leads || self->state <= PROPOSER_CLAIMING)",

@@ -693,7 +693,7 @@ static_assert(sizeof(struct wire_message) <= 392, "each call copies several mess
 /* Why an acceptor would or would not promise (ASKED). */
 enum wire_verdict {
     WIRE_VERDICT_YES,
-    WIRE_VERDICT_LEADER_LIVES, /* it heard a leader lately */
+    WIRE_VERDICT_LEADER_LIVES, /* it heard a leader lately, or may have before its restart */
     WIRE_VERDICT_BEHIND,       /* the candidate should catch up first: see chosen */
     WIRE_VERDICT_PROMISED,     /* a ballot at least as high was promised, or any to somebody else lately */
     WIRE_VERDICT_OLD_LOG,      /* the candidate's log is not as new as the one here (Raft) */

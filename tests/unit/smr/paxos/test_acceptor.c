@@ -421,6 +421,20 @@ TEST(test_acceptor_asked_says_no_while_a_leader_has_its_lease)
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
 
+TEST(test_acceptor_asked_after_a_restart_says_yes_once_it_can_promise_within_a_campaign)
+{
+    const wire_time two_repeats = 2 * stand->config.timing.resend;
+    stand_restart_acceptor(stand, true);
+    stand->now -= two_repeats + 1;
+    stand_forget(stand);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_LEADER_LIVES);
+    stand->now += 1;
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
+    stand->now += two_repeats;
+    prepare(4, 2, 1);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
+}
+
 TEST(test_acceptor_grants_as_long_a_lease_as_the_leader_wants)
 {
     heartbeat(3, 1, 0, smr_round(1, 120 * WIRE_MS));
