@@ -231,7 +231,6 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
     self->peaks[SMR_LAG_DISK] = wire_time_max(smr_waits_reached(&self->disk, now, PEAK_SLICES),
                                               smr_waits_newest(&self->disk));
     self->peaks[SMR_LAG_NETWORK] = trip_to_majority(self, now, voters, PEAK_SLICES, SMR_WAITS_MAX);
-    self->has_paused = smr_waits_longest(&self->threads, now, CLOSE_SLICES) >= PAUSE_MIN;
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */
@@ -404,6 +403,8 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
     /* No work makes this thread wait long, whereas an overloaded applier or disk may now and then. */
     smr_waits_add_across(&self->threads, now, stood_still);
     note_silences(self, now, stood_still);
+    /* Peers must hear of a first pause soon: until then they take this replica for faster. */
+    self->has_paused = smr_waits_longest(&self->threads, now, CLOSE_SLICES) >= PAUSE_MIN;
     doubt(self, now);
     bool rests = smr_lag_rests(self, now);
     if (is_round) {

@@ -35,6 +35,7 @@ static struct {
     struct wire_chain_call pulse;    /* the last call to the managers, about itself ... */
     uint64_t ended;                  /* ... and of members that have ended */
     wire_time pinged_api;            /* when it has sent its API a PING */
+    bool has_paused;                 /* as it has told its acceptor, which tells the peers */
     unsigned heartbeats;             /* how many it has sent to replica 1 */
     unsigned peer_pings;             /* how many it has sent to replica 1 */
     uint64_t reason;                 /* in the last of them */
@@ -80,6 +81,8 @@ static struct wire_message answer_to(const struct smr_effect *effect)
     case WIRE_MESSAGE_PING:
         if (effect->to == WIRE_ROLE_API)
             sent.pinged_api = stand->now;
+        if (effect->to == WIRE_ROLE_ACCEPTOR && to == 0)
+            sent.has_paused = m->ping.has_paused;
         sent.peer_pings += to == 1;
         sent.reason = to == 1 ? m->ping.threads : sent.reason;
         return pong_to(effect);
@@ -222,6 +225,18 @@ TEST(test_peer_is_not_faster_until_it_has_had_time_to_measure_its_first_pause)
     world.silent = 0;
     wire_time took = live_until_slow_is(true);
     ck_assert(took > WIRE_SECOND && took < 2 * WIRE_SECOND);
+}
+
+TEST(test_replica_tells_of_its_first_pause_with_its_next_tick)
+{
+    const wire_time longest_tick = stand->config.timing.ping * 5 / 8;
+    for (int i = 0; i < 20; i++) {
+        live(EVIDENCE);
+        ck_assert(!sent.has_paused);
+        stand_feed(stand, FROM(API, 0, PONG, .pong.waited = SLOW));
+        live(longest_tick + STEP);
+        ck_assert(sent.has_paused);
+    }
 }
 
 TEST(test_quepaxa_replica_whose_disk_is_stuck_from_its_start_finds_itself_slow)
