@@ -66,7 +66,8 @@ static bool others_could_elect(const struct sim *sim, const struct sim_node *nod
     return voters > group->replica_count / 2;
 }
 
-/* Runs within three of the shortest election timeouts after a leader's commit began to stall. If nothing else is wrong, another replica must lead by then, and more slots must be applied. */
+/* Runs three of the shortest election timeouts after a leader's commit began to stall, and with QuePaxa the time of four wins
+ * later. If nothing else is wrong, another replica must lead by then, and more slots must be applied. */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];

@@ -176,13 +176,17 @@ static void lose_disk(struct sim *sim)
     crash(sim);
 }
 
+/* QuePaxa decides slots without a leader, until a replica has won four in a row, with three round trips each. */
+static wire_time wins_max(const struct sim *sim)
+{
+    return sim->quepaxa ? 2 * (sim->weather.distance + sim->weather.delay_max) * 4 * 3 : 0;
+}
+
 /* So long after a leader died there must be another one, if nothing else is wrong: followers bear a silence of
- * silence_max at most, and a first campaign may come to nothing. Of Raft it may split the votes, and takes its time.
- * Rivals of QuePaxa decide slots without a leader, until one has won four in a row, with three round trips each. */
+ * silence_max at most, and a first campaign may come to nothing. Of Raft it may split the votes, and takes its time. */
 static wire_time leaderless_max(const struct sim *sim)
 {
-    wire_time wins = sim->quepaxa ? 2 * sim->weather.distance * 4 * 3 : 0;
-    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask + wins;
+    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask + wins_max(sim);
 }
 
 static void crash_leader(struct sim *sim)
@@ -328,7 +332,7 @@ void sim_fault_stalls(struct sim *sim, struct sim_node *node)
     sim_check_note_stall(sim, node);
     if (sim->weather.stalls_only && !sim->chain && sim->groups[node->group_index].replica_count > 1 &&
         sim_node_leads(node))
-        schedule_fault(sim, 3 * sim->weather.timing.silence_min, FAULT_RESUMED, node->index);
+        schedule_fault(sim, 3 * sim->weather.timing.silence_min + wins_max(sim), FAULT_RESUMED, node->index);
 }
 
 static void sync_error(struct sim *sim)
