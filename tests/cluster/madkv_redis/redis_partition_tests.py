@@ -126,7 +126,9 @@ def go_through_a_cut(cluster, near, far):
         require(not served, f"the minority's side was served: {served[:3]}")
     cluster.wait_healthy()
     far.go_on()
-    near.go_on(max(CALLS - near.count(), CALLS_BETWEEN))
+    near.go_on()
+    while near.count() < CALLS:   # in steps, so that the timeout is for a stop and not for a rate
+        near.go_on()
 
 
 def judge(place, cluster, near, far):
