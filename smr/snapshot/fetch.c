@@ -8,7 +8,7 @@
 #define WANTED_FOR (5 * WIRE_SECOND)  /* unless it is said again */
 #define BUSY_FOR (1 * WIRE_SECOND)    /* a peer that serves another one, or has nothing new enough yet */
 #define SHOW_EVERY (WIRE_SECOND / 2)  /* progress */
-#define LOST_MAX 4                    /* times that patience is doubled */
+#define SLOW_PEER_MAX (128 * WIRE_SECOND) /* the longest wait for one piece */
 #define RESUMED_BYTES_A_MS 10000      /* the rate at which an earlier fetch is assumed to have run */
 #define ALONE_EVERY (30 * WIRE_SECOND) /* said if no peer has what is wanted */
 
@@ -159,7 +159,8 @@ static wire_time patience(const struct smr_fetch *self)
  * piece, and not again for each peer that it tries. */
 static wire_time leaves_at(const struct smr_fetch *self)
 {
-    wire_time latest = self->asked + (self->timing.silence << self->lost);
+    wire_time earliest = self->asked + self->least_wait[self->peer];
+    wire_time latest = wire_time_max(self->asked + self->timing.silence, earliest);
     wire_time silent_since = wire_time_max(self->alone_since, self->piece_at);
     uint64_t resumed_bytes = self->at.totals.bytes > self->bytes ? self->at.totals.bytes - self->bytes : 0;
     wire_time cost = self->spent + self->quickest + (wire_time)(resumed_bytes / RESUMED_BYTES_A_MS) * WIRE_MS;
@@ -167,8 +168,8 @@ static wire_time leaves_at(const struct smr_fetch *self)
         return latest;
     if (self->at.snapshot == 0)
         return self->asked + 2 * self->timing.resend;
-    wire_time due = wire_time_max(silent_since + (cost << self->lost), self->asked + (self->quickest << self->lost));
-    return wire_time_min(latest, due + self->timing.piece);
+    wire_time due = wire_time_max(silent_since + cost, self->asked + self->quickest) + self->timing.piece;
+    return wire_time_min(latest, wire_time_max(due, earliest));
 }
 
 /* Probes are small, so they do not back off as the question does. */
@@ -249,10 +250,7 @@ static void complain(struct smr_fetch *self, wire_time now, struct smr_out *out)
 /* A newer snapshot will do, too. */
 static void give_up_begun(struct smr_fetch *self)
 {
-    bool loses = self->at.snapshot != 0;
-    self->counters->fetches_restarted += loses;
-    self->lost += loses && self->left_silent && self->lost < LOST_MAX;
-    self->left_silent = false;
+    self->counters->fetches_restarted += self->at.snapshot != 0;
     start_over(self);
     if (self->full_said && self->durable.snapshot != 0) { /* else the next one has no room to begin */
         base_of(self)->ops->unstage(base_of(self)->self);
@@ -513,6 +511,15 @@ static void return_to_slow_peer(struct smr_fetch *self, const struct wire_snapsh
     self->shunned[peer] = self->without = 0;
 }
 
+/* A late piece shows that a peer which was left was only slow. That says nothing about the other peers, which may die. */
+static void note_late_piece(struct smr_fetch *self, wire_replica peer)
+{
+    if (peer >= self->replica_count || self->left_after[peer] == 0)
+        return;
+    self->least_wait[peer] = wire_time_min(2 * self->left_after[peer], SLOW_PEER_MAX);
+    self->left_after[peer] = 0;
+}
+
 void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out)
 {
@@ -521,6 +528,7 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
     return_to_slow_peer(self, piece);
     if (!is_awaited(self, piece->peer) || !smr_receiver_is_next(&self->at, wanted_image(self), self->from, piece)) {
         self->counters->pieces_misplaced++;
+        note_late_piece(self, piece->peer);
         if (is_awaited(self, piece->peer)) { /* it answers an older question, and the newest later */
             self->slack = wire_time_min(2 * self->took, self->timing.silence);
             self->repeat_at = now + patience(self);
@@ -528,11 +536,11 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
         return;
     }
     memset(self->owes_since, 0, sizeof self->owes_since);
+    self->left_after[piece->peer] = 0;
     self->took = now - self->asked;
-    /* Starting over would not cost an outage again, nor a pause of this thread, which repeats nothing meanwhile. But if no
-     * doubling of the patience was enough, the peers are that slow. */
+    /* Starting over would not cost an outage again, nor a pause of this thread, which repeats nothing meanwhile. */
     wire_time longest = self->timing.piece + smr_snapshot_longest_transfer(buf_span(m->payload).size);
-    wire_time cost = self->lost == LOST_MAX ? self->took : wire_time_min(self->took, longest);
+    wire_time cost = wire_time_min(self->took, longest);
     self->quickest = self->quickest == 0 ? cost : wire_time_min(self->quickest, cost);
     self->spent += self->repeats == 0 && now <= self->repeat_at ? cost : 0;
     self->slack = wire_time_min(self->slack, 2 * self->took);
@@ -596,7 +604,7 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     }
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
-    self->left_silent = true;
+    self->left_after[silent] = self->at.snapshot == 0 ? 0 : now - self->asked;
     self->owes_since[silent] = self->at.snapshot == 0 ? self->asked : 0;
     shun(self, now, BUSY_FOR);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
@@ -658,8 +666,8 @@ enum wire_error smr_fetch_install(struct smr_fetch *self, wire_time now, struct 
         return error;
     }
     self->counters->snapshots_installed++;
-    self->lost = 0;
-    self->left_silent = false;
+    memset(self->left_after, 0, sizeof self->left_after);
+    memset(self->least_wait, 0, sizeof self->least_wait);
     smr_out_say(out, false,
                 "installed the snapshot of slot %" PRIu64 " from replica %u: %" PRIu64 " pairs; %" PRIu64
                 " MB fetched in %.1f s",

@@ -9,8 +9,8 @@
  *
  * Peers that are left for their silence may each have another snapshot, and what came from one is of no use
  * with the other's. If starting over is cheaper the newer one is taken at once, else all others are asked for the same one
- * first, and then the peer that said last that it has another one, which surely lives. Each time something is
- * lost that way they are given twice as long, and where all of them (or this replica itself) are slow, one gets
+ * first, and then the peer that said last that it has another one, which surely lives. Each time a peer that
+ * was left still sends its piece, it gets twice as long. So where all of them (or this replica itself) are slow, one gets
  * to its end.
  *
  * If the disk has no room for the snapshot, the replica discards old data, but only once the peers that offer a new enough
@@ -70,8 +70,8 @@ struct smr_fetch {
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */
-    bool left_silent;           /* it left a silent peer since it last gave up a snapshot */
-    unsigned lost;              /* times that this made what had come useless, since the last install */
+    wire_time left_after[WIRE_REPLICA_COUNT_MAX]; /* how long it waited for a peer that it left amid a snapshot; 0: a piece came since */
+    wire_time least_wait[WIRE_REPLICA_COUNT_MAX]; /* for a piece of a peer that was only slow, until the next install */
     wire_time deadline;         /* the next thing to do; WIRE_NEVER: none */
 
     struct smr_mark at;         /* how far it has come */

@@ -37,10 +37,10 @@ static void teardown(void)
 
 TEST_CASE("snapshot", "fetch", .setup = setup, .teardown = teardown);
 
-/* Lost pieces have doubled the timeout four times. */
+/* The first peer has been very slow before. */
 TEST_LOOP(test_silent_peer_gets_no_extra_time_if_nothing_has_come_and_another_offers, 0, 2)
 {
-    fetch.lost = 4;
+    fetch.least_wait[1] = 16 * fetch.timing.silence;
     fetch.offers = _i == 0 ? 0 : 1U << 2;
     fetch.has_idle_offer = _i == 1;
     while (fetch.deadline < 2 * fetch.timing.silence && counters.servers_given_up == 0) {

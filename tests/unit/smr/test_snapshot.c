@@ -227,11 +227,14 @@ TEST(test_snapshot_does_not_wait_longer_for_a_peer_whose_first_piece_was_late)
     ck_assert_int_lt(fetcher->now - died, 3 * WIRE_SECOND / 2);
 }
 
-/* The fetch has lost a begun snapshot, so it is twice as patient. Then its own thread pauses. */
-TEST(test_snapshot_does_not_wait_longer_for_a_peer_after_a_pause_of_its_own)
+/* The fetch leaves its first peer and starts over. In the second case that peer's piece still comes. Then the fetch's own
+ * thread pauses, and its second peer dies. */
+TEST_LOOP(test_snapshot_waits_no_longer_after_another_peers_trouble_or_its_own_pause, 0, 2)
 {
     want(1);
     carry(await_ask());
+    struct wire_message unanswered = *await_ask();
+    buf_ref(unanswered.payload);
     const struct wire_message *ask = NULL;
     while (counters()->fetches_restarted == 0) {
         want(1);
@@ -242,6 +245,9 @@ TEST(test_snapshot_does_not_wait_longer_for_a_peer_after_a_pause_of_its_own)
             stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
                                      .snapshot_denied = {.peer = 1, .snapshot = SLOT, .newest = SLOT + 1}));
     }
+    if (_i == 1)
+        carry(&unanswered);
+    buf_unref(&unanswered.payload);
     ask = await_ask();
     fetcher->now += 4 * WIRE_SECOND;
     carry(ask);
@@ -253,7 +259,7 @@ TEST(test_snapshot_does_not_wait_longer_for_a_peer_after_a_pause_of_its_own)
                                  .snapshot_denied = {.peer = 2, .snapshot = WIRE_SNAPSHOT_PROBE, .newest = SLOT}));
         stand_pass(fetcher, 100 * WIRE_MS);
     }
-    ck_assert_int_lt(fetcher->now - died, 7 * WIRE_SECOND / 2);
+    ck_assert_int_eq((fetcher->now - died) / WIRE_SECOND, 2);
 }
 
 TEST(test_snapshot_is_fetched_from_the_leader_if_many_far_peers_have_none)
