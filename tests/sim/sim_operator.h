@@ -102,5 +102,7 @@ void sim_restore_go_on(struct sim *sim, const struct sim_client *client, struct 
 void sim_restore_note_lock(struct sim *sim);
 /* That call has ended. */
 void sim_restore_hear(struct sim *sim, const struct client_done *done);
+/* Returns how long a restore has had no answer, counted from `since` at the earliest. */
+wire_time sim_restore_wait(const struct sim *sim, wire_time since);
 
 #endif

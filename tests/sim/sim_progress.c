@@ -96,7 +96,7 @@ static bool is_silent(const struct sim *sim)
         if (sim_client_longest_wait(sim, &sim->clients[i], sim->served_at) > silence_max(sim))
             return true;
     }
-    return false;
+    return sim_restore_wait(sim, sim->served_at) > silence_max(sim);
 }
 
 /* Returns true once all calls have ended, or false if they have met silence. */

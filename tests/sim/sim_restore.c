@@ -21,6 +21,7 @@ struct sim_restore {
     bool shape_is_fixed;        /* sim->shape has reached the lock; it lags amid a batch */
     uint32_t partitions;        /* when the managers gave their lock; 0: they have not */
     uint32_t filled;            /* partitions that have their pairs */
+    wire_time answered_at;      /* when one of its calls succeeded last */
     uint64_t caller;            /* the client's life plus one while a call is under way, else 0 */
 };
 
@@ -106,6 +107,12 @@ void sim_restore_note_lock(struct sim *sim)
     sim->admin.restore->shape_is_fixed = true;
 }
 
+wire_time sim_restore_wait(const struct sim *sim, wire_time since)
+{
+    const struct sim_restore *self = sim->admin.restore;
+    return self == NULL ? 0 : sim->now - wire_time_max(self->answered_at, since);
+}
+
 void sim_restore_hear(struct sim *sim, const struct client_done *done)
 {
     struct sim_restore *self = sim->admin.restore;
@@ -115,6 +122,7 @@ void sim_restore_hear(struct sim *sim, const struct client_done *done)
     self->caller = 0;
     if (done->outcome != CLIENT_OK)
         return;
+    self->answered_at = sim->now;
     if (self->filled < self->partitions) {
         if (wire_kv_answer_decode(WIRE_KV_FILL, bytes, &filled) != WIRE_OK)
             return; /* the network has damaged it */

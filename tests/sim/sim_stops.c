@@ -107,7 +107,8 @@ static bool awaits_version(const struct sim *sim, const struct sim_cluster_group
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         has_founder |= node->alive && !node->is_unhealed && sim_version_has_founded(node);
     }
-    return group->group != WIRE_GROUP_MANAGERS && !has_founder && has_unhealed_replica(sim, group);
+    bool needs_features = group->group != WIRE_GROUP_MANAGERS || sim->admin.restore != NULL;
+    return needs_features && !has_founder && has_unhealed_replica(sim, group);
 }
 
 /* --- the runbook's steps ---------------------------------------------------------------------- */

@@ -4,8 +4,8 @@
 /* A seat's first disk has forgotten nothing. But the first managers have to admit each other. */
 static bool is_sound(const struct sim_cluster_group *group, const struct sim_node *node)
 {
-    bool needs_peers =
-        node->group == WIRE_GROUP_MANAGERS && node->replica < group->plan.electorate.voters;
+    bool needs_peers = node->group == WIRE_GROUP_MANAGERS &&
+                       node->replica < wire_electorate_seats(&group->plan.electorate);
     return !node->is_back && !node->is_unhealed && !node->dir.damaged && !node->dir.base_damaged &&
            (sim_node_is_admitted(node) || (node->disks == 0 && !needs_peers));
 }
