@@ -334,7 +334,9 @@ static bool offers_relay(const struct path *self, wire_time now, const struct pa
 static void hear_call(struct path *self, wire_time now, const struct path_reply *reply)
 {
     struct path_replica *replica = &self->replicas[reply->from];
-    replica->answered = now;
+    /* If such refusals come after their calls' timeouts, only more timeouts make the client leave. */
+    if (reply->status != WIRE_STATUS_NOT_LEADER)
+        replica->answered = now;
     if (reply->from == self->target)
         self->ask_gap = 0;
     if (reply->status != WIRE_STATUS_OK) {

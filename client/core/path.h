@@ -35,7 +35,7 @@ struct path_config {
 
 /* All that the client knows of one replica's liveness. */
 struct path_replica {
-    wire_time answered;   /* when it last answered a call */
+    wire_time answered;   /* when it last answered a call, other than with NOT_LEADER */
     wire_time owed_since; /* nothing has come over its connection since this send; or WIRE_NEVER */
     wire_time
         probed_since;     /* it has answered nothing, by any way, since this probe; or WIRE_NEVER */

@@ -19,6 +19,8 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
      "unit-smr"),
     ("restarted acceptor invites a campaign in vain", "smr/keeper/leases.c",
      "now + 2 * self->timing.resend < self->helps_after || ", "", "unit-smr"),
+    ("late refusals keep a client at a replica", "client/core/path.c", "reply->status != WIRE_STATUS_NOT_LEADER",
+     "true", "unit-client-core"),
     ("fetch never comes to the leader", FETCH, "self->tried | 1u << peer", "0", "unit-smr"),
     ("fetch leaves a slow peer for a busy one", FETCH, "|= !denied->busy &&", "|=", "unit-smr"),
     ("deaf reader keeps the streamer busy", STREAMER, "*last = piece->checksum;", "", "unit-smr"),

@@ -93,6 +93,29 @@ TEST(test_core_asks_nobody_about_a_leader_that_answers)
     end(world, &sent);
 }
 
+/* A replica without a leader holds each call for a while, and may refuse it after its timeout. */
+TEST(test_core_leaves_a_replica_whose_refusals_all_come_too_late)
+{
+    uint64_t call;
+    struct sent sent;
+    struct world *world = world_with_put(&call, &sent);
+    const wire_time began = world->now;
+    for (bool has_left = false; !has_left;) {
+        ck_assert_int_lt(world->now - began, 2 * CLIENT_TRY_TIMEOUT);
+        uint64_t get = world_call_for(world, WIRE_KV_GET, "other", NULL, 150 * WIRE_MS);
+        world_until_send(world);
+        struct sent read = world_sent(world);
+        has_left = read.to.replica != 0;
+        world_pass(world, 150 * WIRE_MS);
+        world_expect_done(world, get, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
+        world_reply(world, &read, WIRE_STATUS_NOT_LEADER);
+        sent_free(&read);
+        world_forget(world);
+    }
+    ck_assert_uint_gt(world->questions, 0);
+    end(world, &sent);
+}
+
 /* The call keeps its number, and its outcome stays unknown should the session be gone. */
 TEST_LOOP(test_core_moves_to_a_newer_leader_at_once, 0, 3)
 {
