@@ -334,7 +334,7 @@ static bool offers_relay(const struct path *self, wire_time now, const struct pa
 static void hear_call(struct path *self, wire_time now, const struct path_reply *reply)
 {
     struct path_replica *replica = &self->replicas[reply->from];
-    /* If such refusals come after their calls' timeouts, only more timeouts make the client leave. */
+    /* Else a replica that refuses each call after its timeout would keep the client for ever. */
     if (reply->status != WIRE_STATUS_NOT_LEADER)
         replica->answered = now;
     if (reply->from == self->target)

@@ -429,6 +429,39 @@ TEST(test_snapshot_is_got_from_slow_peers_that_have_not_the_same)
     ck_assert_uint_ge(counters()->fetches_restarted, 1);
 }
 
+/* Each peer offers its snapshot at once, so the fetch leaves the other one early, and again before its piece comes. */
+TEST_LOOP(test_snapshot_is_got_from_slow_peers_that_answer_probes_at_once, 0, 3)
+{
+    static struct {
+        struct wire_message ask;
+        wire_time due;
+    } links[10 * CARRIED_MAX];
+    const wire_time delay = (3 * WIRE_SECOND) << _i;
+    size_t sent = 0, carried = 0;
+    give(2, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    for (bool is_staged = false; !is_staged;) {
+        want(WIRE_NO_REPLICA);
+        stand_pass(fetcher, 100 * WIRE_MS);
+        for (const struct wire_message *m; (m = snapshot_next_message(fetcher)) != NULL;) {
+            if (m->type != WIRE_MESSAGE_SNAPSHOT_ASK) {
+                is_staged = m->type == WIRE_MESSAGE_STAGED;
+            } else if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE) {
+                carry(m);
+            } else {
+                ck_assert_uint_lt(sent, sizeof links / sizeof *links);
+                links[sent].ask = *m;
+                links[sent++].due = fetcher->now + delay;
+                buf_ref(m->payload);
+            }
+        }
+        for (; carried < sent && (is_staged || links[carried].due <= fetcher->now); carried++) {
+            carry(&links[carried].ask);
+            buf_unref(&links[carried].ask.payload);
+        }
+    }
+    ck_assert_uint_ge(counters()->fetches_restarted, 1);
+}
+
 TEST(test_people_are_told_now_and_then_that_no_peer_has_a_snapshot)
 {
     snapshot_complaints = 0;
