@@ -201,6 +201,8 @@ enum wire_error sorted_stage_commit(struct sorted *self, struct span mark)
 {
     struct sorted_draft draft = sorted_draft_of(self->list);
     assert(self->change.table == SORTED_STAGED && mark.size > 0);
+    if (self->change.files.size > 0 && sorted_room(self, SORTED_OPTIONAL) == 0)
+        self->change.error = WIRE_FULL; /* the disk has filled since they were written */
     if (self->is_afresh)
         drop_staged(self, &draft);
     draft.facts.staged = self->contents;
