@@ -93,6 +93,14 @@ void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out)
 
 /* --- spreading -------------------------------------------------------------------------------- */
 
+/* The managers may end a chain's change to one replica just as that one loses its state. Once its
+ * directory says "alone", it could only stop. Until then it fetches the state from a former member. */
+static bool needs_former_members(const struct keeper *self, const struct wire_electorate *told)
+{
+    return !self->protocol->disks_vote && wire_electorate_seats(told) == 1 &&
+           self->self.replica == 0 && (self->stateless || !self->applier_attached);
+}
+
 void electorate_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     const struct wire_electorate *told = &m->electorate.known;
@@ -100,7 +108,7 @@ void electorate_receive(struct keeper *self, const struct wire_message *m, struc
     bool is_from_proposer = m->sender.role == WIRE_ROLE_PROPOSER;
     if (!self->is_elastic) {
         self->counters.senseless_messages++;
-    } else if (stamp > stored_stamp(self)) {
+    } else if (stamp > stored_stamp(self) && !needs_former_members(self, told)) {
         self->hard.electorate = *told;
         keeper_put_state(self, out);
         /* The answer also makes the commit urgent. */

@@ -433,6 +433,29 @@ TEST_LOOP(test_only_voter_waits_after_a_restart_if_another_seat_led, 0, 2)
     ck_assert(is_promised(ROUND(2, 4)));
 }
 
+/* The log is cut behind slot 5, and the state was lost. */
+TEST(test_last_member_of_a_chain_takes_itself_for_alone_only_once_it_has_a_state)
+{
+    const struct wire_hard_state state = {
+        .admitted = true, .chosen = 5, .cut = 5, .electorate = {2, 1, 3, {1, 1, 1}}};
+    const struct wire_electorate one = {2, 1, 0, {1, 1, 1}};
+    struct smr_config config = stand_config(3);
+    struct smr_log log = smr_memory_log_new();
+    config.is_elastic = true;
+    config.protocol = WIRE_PROTOCOL_CHAIN;
+    log.ops->put_state(log.self, &state);
+    log.ops->commit(log.self);
+    stand = stand_new(&config, smr_group_keeper(&config, log), log);
+    for (int step = 0; step < 3; step++) {
+        const wire_slot applied = step == 2 ? 5 : 0;
+        if (step > 0)
+            feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = applied, .saved = applied}));
+        feed(FROM(PROPOSER, 0, ELECTORATE, .electorate = {.known = one}));
+        stand_commit(stand);
+        ck_assert_uint_eq(stand_figure(stand, "acceptor.voters_before"), step == 2 ? 0 : 3);
+    }
+}
+
 /* It takes the next round above what it has seen, and would count two of three. */
 TEST(test_released_program_gets_no_promise_in_a_later_electorate)
 {
