@@ -128,6 +128,17 @@ void carry(const struct wire_message *ask)
     stand_feed(fetcher, relayed(answer, WIRE_ROLE_ACCEPTOR, 0));
 }
 
+const struct wire_message *await_ask(void)
+{
+    for (;;) {
+        const struct wire_message *m = snapshot_next_message(fetcher);
+        if (m != NULL && m->snapshot_ask.snapshot != WIRE_SNAPSHOT_PROBE)
+            return m;
+        if (m == NULL)
+            stand_pass(fetcher, WIRE_MS);
+    }
+}
+
 const struct wire_message *carry_on(int most)
 {
     for (int i = 0; i < most; i++) {

@@ -29,6 +29,8 @@ void want_later(wire_slot heard, uint64_t held);
 struct wire_message relayed(const struct wire_message *m, enum wire_role as, wire_replica from);
 /* A question of the fetcher to whom it is for; the answer of that one back. */
 void carry(const struct wire_message *ask);
+/* The next question, however long that takes. */
+const struct wire_message *await_ask(void);
 /* Carries questions and answers, at most that many, until something else is said. That, or NULL. */
 const struct wire_message *carry_on(int most);
 void assert_staged(wire_slot slot);

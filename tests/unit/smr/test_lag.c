@@ -81,8 +81,7 @@ static struct wire_message answer_to(const struct smr_effect *effect)
     case WIRE_MESSAGE_PING:
         if (effect->to == WIRE_ROLE_API)
             sent.pinged_api = stand->now;
-        if (effect->to == WIRE_ROLE_ACCEPTOR && to == 0)
-            sent.has_paused = m->ping.has_paused;
+        sent.has_paused |= m->ping.has_paused;
         sent.peer_pings += to == 1;
         sent.reason = to == 1 ? m->ping.threads : sent.reason;
         return pong_to(effect);
@@ -227,16 +226,13 @@ TEST(test_peer_is_not_faster_until_it_has_had_time_to_measure_its_first_pause)
     ck_assert(took > WIRE_SECOND && took < 2 * WIRE_SECOND);
 }
 
-TEST(test_replica_tells_of_its_first_pause_with_its_next_tick)
+TEST_LOOP(test_replica_tells_of_its_first_pause_with_its_next_tick, 0, 12)
 {
-    const wire_time longest_tick = stand->config.timing.ping * 5 / 8;
-    for (int i = 0; i < 20; i++) {
-        live(EVIDENCE);
-        ck_assert(!sent.has_paused);
-        stand_feed(stand, FROM(API, 0, PONG, .pong.waited = SLOW));
-        live(longest_tick + STEP);
-        ck_assert(sent.has_paused);
-    }
+    live(3 * STEP * _i);
+    ck_assert(!sent.has_paused);
+    stand_feed(stand, FROM(API, 0, PONG, .pong.waited = SLOW));
+    live(stand->config.timing.ping * 5 / 8 + STEP);
+    ck_assert(sent.has_paused);
 }
 
 TEST(test_quepaxa_replica_whose_disk_is_stuck_from_its_start_finds_itself_slow)

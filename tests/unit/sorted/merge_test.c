@@ -277,22 +277,20 @@ TEST(test_snapshot_in_small_pieces_ends_in_few_files)
     world_assert(world, sorted_newest(world->sorted), &world->next);
 }
 
-/* With some counts of pairs the last one ends a file, and the commit has none left to write. */
+/* The last pair ends a file, so the commit has none left to write. */
 TEST(test_snapshot_gives_its_files_back_if_the_disk_fills_before_their_commit)
 {
     uint8_t key[WIRE_KEY_BYTES_MAX];
     uint8_t value[WORLD_VALUE_BYTES_MAX];
-    const uint64_t kept = world->disk->kept;
-    for (unsigned count = 1; count <= 100; count++) {
-        world->disk->kept = kept;
-        sorted_stage(world->sorted, true);
-        for (unsigned i = 0; i < count; i++)
-            sorted_put(world->sorted, world_key(i, key), world_value(i + 1, value));
-        world->disk->kept = world->disk->size;
-        ck_assert_int_eq(sorted_stage_commit(world->sorted, span_text("mark")), WIRE_FULL);
-        world_settle(world);
-        ck_assert_uint_eq(world->disk->used, 0);
+    sorted_stage(world->sorted, true);
+    for (unsigned i = 0; !world->disk->files[0].is_flushed; i++) {
+        ck_assert_uint_lt(i, KEYS);
+        sorted_put(world->sorted, world_key(i, key), world_value(i + 1, value));
     }
+    world->disk->kept = world->disk->size;
+    ck_assert_int_eq(sorted_stage_commit(world->sorted, span_text("mark")), WIRE_FULL);
+    world_settle(world);
+    ck_assert_uint_eq(world->disk->used, 0);
 }
 
 /* More keys than two buckets hold have the first bucket, as a client may choose them. */
