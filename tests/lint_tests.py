@@ -23,7 +23,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ".build/rel"
 EXEMPT = "tests/lint-exempt"
 FOLDERS = ("actors", "client", "manager", "server", "smr", "tests", "tools", "wire")
-RELEASES = {"clang-format": "14.", "clang-tidy": "14.", "pylint": "2.16.", "mypy": "1.0.",
+RELEASES = {"clang-format-22": "22.", "clang-tidy-22": "22.", "pylint": "2.16.", "mypy": "1.0.",
             "eslint": "6.4."}  # Debian 12's
 NODE_PATH = "/usr/share/nodejs"  # of eslint's modules: a Node.js that is not Debian's does not look there
 
@@ -122,20 +122,20 @@ def check_exempt_files_exist() -> Iterator[str]:
 
 def check_layout() -> Iterator[str]:
     """New C files are laid out as clang-format would"""
-    need("clang-format")
+    need("clang-format-22")
     if new := new_c_files():
-        yield from findings("clang-format", "--dry-run", "-Werror", *new)
+        yield from findings("clang-format-22", "--dry-run", "-Werror", *new)
 
 
 def tidy(path: str) -> list[str]:
     is_analyzed = not path.startswith("tests/") or unchanged() or os.environ.get("MADKV_NIGHTLY") == "1"
     fewer = [] if is_analyzed else ["--checks=-clang-analyzer-*", "--extra-arg=-Wno-error"]  # as the analyzer does
-    return findings("clang-tidy", "--quiet", *fewer, "-p", BUILD, path)
+    return findings("clang-tidy-22", "--quiet", *fewer, "-p", BUILD, path)
 
 
 def check_c() -> Iterator[str]:
     """clang-tidy finds nothing in new C files"""
-    need("clang-tidy")
+    need("clang-tidy-22")
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for found in pool.map(tidy, filter(needs_slow_linter, new_c_files())):
             yield from found

@@ -19,7 +19,7 @@ def compile_with_trial(case: str) -> subprocess.CompletedProcess[str]:
                                ("effect.c", FIRST_CASE, case)):
             text = (TOP / "wire/kv" / name).read_text(encoding="utf-8")
             pathlib.Path(folder, "wire/kv", name).write_text(text.replace(old, new + old), encoding="utf-8")
-        return subprocess.run(["cc", "-std=c11", "-fsyntax-only", "-I", folder, "-I", TOP, "wire/kv/effect.c"],
+        return subprocess.run(["cc", "-std=c23", "-fsyntax-only", "-I", folder, "-I", TOP, "wire/kv/effect.c"],
                               cwd=folder, capture_output=True, text=True, check=False)
 
 
