@@ -13,17 +13,16 @@ struct node_keys_flags {
 
 /* Two entries for a program's table of flags. */
 #define NODE_KEYS_FLAG(flags)                                                                      \
-    {                                                                                              \
-        .name = "keys", .variable = "MADKV_KEYS", .argument = "DIR",                               \
-        .help = "has cluster.key and clients: encrypt, and admit listed clients only",             \
-        .text = &(flags).directory                                                                 \
-    }
+    {.name = "keys",                                                                               \
+     .variable = "MADKV_KEYS",                                                                     \
+     .argument = "DIR",                                                                            \
+     .help = "has cluster.key and clients: encrypt, and admit listed clients only",                \
+     .text = &(flags).directory}
 #define NODE_KEYS_OPTIONAL_FLAG(flags)                                                             \
-    {                                                                                              \
-        .name = "keys_optional",                                                                   \
-        .help = "admit clients without a key, too, while a running cluster gets or loses keys",    \
-        .is_unstored = true, .on = &(flags).is_optional                                            \
-    }
+    {.name = "keys_optional",                                                                      \
+     .help = "admit clients without a key, too, while a running cluster gets or loses keys",       \
+     .is_unstored = true,                                                                          \
+     .on = &(flags).is_optional}
 
 /* Zero: the node has none. */
 struct node_keys {

@@ -135,7 +135,7 @@ void handle_arm(struct madkv *kv);
 /* Stores a result, unless the program has passed NULL for it. The value is computed either way. */
 #define HANDLE_TELL(to, ...)                                                                       \
     do {                                                                                           \
-        const __typeof__(*(to)) told = __VA_ARGS__;                                                \
+        const typeof(*(to)) told = __VA_ARGS__;                                                    \
         if ((to) != NULL)                                                                          \
             *(to) = told;                                                                          \
     } while (0)

@@ -10,8 +10,6 @@
 #ifndef MADKV_ACTORS_PLACES_H
 #define MADKV_ACTORS_PLACES_H
 
-#include <stdbool.h>
-
 #include "wire/base/pack.h"
 #include "wire/cluster/seat.h"
 

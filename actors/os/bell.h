@@ -9,7 +9,6 @@
 #define MADKV_ACTORS_BELL_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 struct bell {
     atomic_bool is_armed; /* its thread sleeps, or is about to */

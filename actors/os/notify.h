@@ -7,8 +7,6 @@
 #ifndef MADKV_ACTORS_NOTIFY_H
 #define MADKV_ACTORS_NOTIFY_H
 
-#include <stdbool.h>
-
 #define NOTIFY_READY "READY=1"       /* it serves */
 #define NOTIFY_STOPPING "STOPPING=1" /* it was told to end, and does */
 

@@ -33,12 +33,12 @@ bool process_is_told(int seconds);
 
 /* Starts this program again in this process, with the same arguments and environment: all memory, threads,
  * locks and open files go, as if it had been killed and started by the same parent. */
-void process_exec(void) __attribute__((noreturn));
+[[noreturn]] void process_exec(void);
 
 /* The same, from any thread, which goes no further. Once `main` has called process_is_told or process_wait, it does
  * that, so that the other threads can hand over first. Until then the caller does it: `main` may be the caller, or
  * wait for the caller's start or for one of its locks. */
-void process_start_again(void) __attribute__((noreturn));
+[[noreturn]] void process_start_again(void);
 /* Likewise for a thread that `main` may be about to join: it goes on in the meantime. */
 void process_ask_to_start_again(void);
 

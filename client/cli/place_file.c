@@ -64,8 +64,8 @@ void place_file_take_signals(const struct place_file *self)
 
 /* --- the file --------------------------------------------------------------------------------- */
 
-static __attribute__((noreturn)) void refuse(const struct place_file *self, const char *expected,
-                                             const char *why)
+[[noreturn]] static void refuse(const struct place_file *self, const char *expected,
+                                const char *why)
 {
     wire_say_die(WIRE_EXIT_USAGE, "--place: given '%s', expected %s: %s", self->path, expected,
                  why);

@@ -5,8 +5,6 @@
 #ifndef MADKV_CLIENT_PLACE_FILE_H
 #define MADKV_CLIENT_PLACE_FILE_H
 
-#include <stdbool.h>
-
 struct place_file;
 
 /* Opens or creates the file. *place: its content, valid until the next call; NULL if it is empty.

@@ -2,7 +2,6 @@
 #ifndef MADKV_HTTP_LOOP_H
 #define MADKV_HTTP_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The owner of a descriptor. It must live until the descriptor is closed, and no `wake` may free

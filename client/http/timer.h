@@ -3,7 +3,6 @@
 #define MADKV_HTTP_TIMER_H
 
 #include <bsd/sys/tree.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct timer {

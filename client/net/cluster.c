@@ -9,7 +9,7 @@ struct client_cluster {
     const struct wire_keys *keys; /* of the process, when the connections were opened */
 };
 
-static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES], stranger[CLIENT_HOME_TEXT_BYTES];
+static thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES], stranger[CLIENT_HOME_TEXT_BYTES];
 
 struct client_cluster *client_cluster_open(const struct client_net_config *config)
 {

@@ -11,10 +11,11 @@ extern const char *client_key_file;
 
 /* For a program's table of flags. */
 #define CLIENT_KEY_FLAG                                                                            \
-    {                                                                                              \
-        .name = "key_file", .variable = "MADKV_KEY_FILE", .argument = "FILE",                      \
-        .help = "this client's key, if the cluster has credentials", .text = &client_key_file      \
-    }
+    {.name = "key_file",                                                                           \
+     .variable = "MADKV_KEY_FILE",                                                                 \
+     .argument = "FILE",                                                                           \
+     .help = "this client's key, if the cluster has credentials",                                  \
+     .text = &client_key_file}
 
 /* After the flags, before threads start: makes that file, or systemd's credential, the key of all
  * connections of this process. A bad file ends the program with one line and status 2. */

@@ -66,10 +66,10 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition);
         CLIENT_CLUSTER_FLAG
 
 #define CLIENT_CLUSTER_FLAG                                                                        \
-    {                                                                                              \
-        .name = "cluster", .variable = "MADKV_CLUSTER", .argument = "ID|any",                      \
-        .help = "use only the cluster with this id, or any; by default the first that answers",    \
-        .text = &client_service_cluster                                                            \
-    }
+    {.name = "cluster",                                                                            \
+     .variable = "MADKV_CLUSTER",                                                                  \
+     .argument = "ID|any",                                                                         \
+     .help = "use only the cluster with this id, or any; by default the first that answers",       \
+     .text = &client_service_cluster}
 
 #endif

@@ -4,6 +4,8 @@
  * would leave. */
 #include "client/transaction/tx_inside.h"
 
+#include <stdckdint.h>
+
 #include "wire/cli/words.h"
 
 /* --- writes ----------------------------------------------------------------------------------- */
@@ -55,7 +57,7 @@ static enum tx_status combine(struct tx *self, const struct tx_entry *last,
         return TX_OK;
     if (wire_effect_types[last->kind].reads) { /* only the server knows the value between them */
         assert(last->kind == WIRE_EFFECT_ADD && next->kind == WIRE_EFFECT_ADD);
-        return __builtin_add_overflow(last->amount, next->amount, &next->amount)
+        return ckd_add(&next->amount, last->amount, next->amount)
                    ? tx_fail(self, TX_OUT_OF_RANGE,
                              "given amounts whose sum is too large, expected a signed number of 64 "
                              "bits")
@@ -102,7 +104,7 @@ static bool can_follow(const struct tx_run *run, const struct tx_run *next)
     TX_EACH (write, &next->writes) {
         const struct tx_entry *last = tx_table_find(&run->writes, buf_span(write->name), false);
         if (last != NULL && (last->kind != WIRE_EFFECT_ADD || write->kind != WIRE_EFFECT_ADD ||
-                             __builtin_add_overflow(last->amount, write->amount, &sum)))
+                             ckd_add(&sum, last->amount, write->amount)))
             return false;
     }
     return run->writes.count + next->writes.count <= WIRE_CHECK_KEYS_MAX;

@@ -1,6 +1,5 @@
 #include "server/store/kv_history.h"
 
-#include <stdalign.h>
 #include <stdlib.h>
 #include "server/store/kv_value.h"
 

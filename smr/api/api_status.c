@@ -130,7 +130,7 @@ static void add_figures(struct status_ask *ask, struct span figures)
 {
     struct wire_reader in = wire_reader_of(figures);
     struct wire_figure figure;
-    if (ask->client.prefix[0] == '\0') {
+    if (ask->client.prefix[0] == '\0' || figures.data == NULL) {
         wire_write_raw(&ask->text, figures);
         return;
     }

@@ -17,7 +17,6 @@
 #ifndef MADKV_SMR_PACE_H
 #define MADKV_SMR_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "wire/base/types.h"
 

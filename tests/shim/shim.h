@@ -23,7 +23,6 @@
 #define MADKV_TESTS_SHIM_SHIM_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -73,7 +72,7 @@ void shim_entries_stop(void);
 int shim_rules_apply(enum shim_operation operation, const char *path);
 
 /* A line on stderr, and the end of the process: the test is wrong. */
-void shim_die(const char *what, const char *detail) __attribute__((noreturn));
+[[noreturn]] void shim_die(const char *what, const char *detail);
 
 /* --- undo.c ----------------------------------------------------------------------------------- */
 

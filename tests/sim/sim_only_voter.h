@@ -2,8 +2,6 @@
 #ifndef MADKV_TESTS_SIM_SIM_ONLY_VOTER_H
 #define MADKV_TESTS_SIM_SIM_ONLY_VOTER_H
 
-#include <stdbool.h>
-
 struct sim;
 
 /* Does that in some lives whose operator changes the number of replicas. The cluster must have

@@ -298,6 +298,7 @@ static bool do_all_vote(const struct sim *sim)
 static void replace_next_machine(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
+    assert(sim->node_count > 0);
     const uint64_t all = (UINT64_C(1) << sim->node_count) - 1;
     if (self->left_host >= 0 && sim->nodes[self->replacing].dir.host != self->left_host) {
         self->replaced |= UINT64_C(1) << self->replacing;

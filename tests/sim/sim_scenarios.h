@@ -4,8 +4,6 @@
 #ifndef MADKV_TESTS_SIM_SIM_SCENARIOS_H
 #define MADKV_TESTS_SIM_SIM_SCENARIOS_H
 
-#include <stdbool.h>
-
 struct sim;
 
 /* The scenario of all lives whose protocol it fits; NULL: each seed draws its own. */

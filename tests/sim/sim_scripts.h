@@ -7,8 +7,6 @@
 #ifndef MADKV_TESTS_SIM_SIM_SCRIPTS_H
 #define MADKV_TESTS_SIM_SIM_SCRIPTS_H
 
-#include <stdbool.h>
-
 struct sim;
 
 struct sim_script {

@@ -69,8 +69,8 @@ static const char *right_text(const struct wire_listed *client)
     return text;
 }
 
-static int __attribute__((format(printf, 2, 3)))
-tell(const struct ring *self, const char *format, ...)
+static int __attribute__((format(printf, 2, 3))) tell(const struct ring *self, const char *format,
+                                                      ...)
 {
     struct wire_writer line = {0};
     struct json json = {.out = &line};

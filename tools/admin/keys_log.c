@@ -21,8 +21,8 @@ static const char FULL[] = "the managers' list of clients and removed keys would
 /* Frees the bytes. Returns NULL, or what is wrong. */
 static const char *take_answer(struct keys_log *self, struct wire_writer *bytes)
 {
-    static const char *const problems[WIRE_ACCESS_VERDICTS] = {
-        [WIRE_ACCESS_STALE] = STALE, [WIRE_ACCESS_FULL] = FULL};
+    static const char *const problems[WIRE_ACCESS_VERDICTS] = {[WIRE_ACCESS_STALE] = STALE,
+                                                               [WIRE_ACCESS_FULL] = FULL};
     struct wire_access_answer answer;
     wire_access_free(&self->access);
     bool is_sound = wire_access_answer_decode(wire_writer_span(bytes), &answer) == WIRE_OK &&

@@ -18,7 +18,6 @@
 #include <inttypes.h>
 #include <lmdb.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

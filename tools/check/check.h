@@ -17,7 +17,6 @@
 #ifndef MADKV_TOOLS_CHECK_CHECK_H
 #define MADKV_TOOLS_CHECK_CHECK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -43,7 +43,6 @@
 #ifndef MADKV_TOOLS_CHECK_HISTORY_H
 #define MADKV_TOOLS_CHECK_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

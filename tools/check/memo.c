@@ -9,7 +9,6 @@
  * key is hashed: configurations with equal keys lie in one run of slots, and are all compared. */
 #include "tools/check/memo.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include <xxhash.h>

@@ -14,7 +14,6 @@
 #ifndef MADKV_TOOLS_CHECK_SEARCH_SETUP_H
 #define MADKV_TOOLS_CHECK_SEARCH_SETUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef MADKV_TOOLS_CHECK_SUBHISTORY_H
 #define MADKV_TOOLS_CHECK_SUBHISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -67,7 +67,8 @@ uint64_t wire_access_date(const struct wire_access_entry *entry)
 
 struct wire_list wire_access_clients(const struct wire_access *access)
 {
-    return wire_access_merge(access, &(struct wire_list){0}, WIRE_TRUST_DATES);
+    static const struct wire_list no_file;
+    return wire_access_merge(access, &no_file, WIRE_TRUST_DATES);
 }
 
 struct wire_access wire_access_of(const struct wire_list *list)

@@ -2,7 +2,6 @@
 #ifndef MADKV_WIRE_ADDRESS_H
 #define MADKV_WIRE_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "wire/base/error.h"
 #include "wire/base/limits.h"

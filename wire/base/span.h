@@ -2,7 +2,6 @@
 #ifndef MADKV_WIRE_SPAN_H
 #define MADKV_WIRE_SPAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

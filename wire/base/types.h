@@ -5,7 +5,6 @@
 #ifndef MADKV_WIRE_TYPES_H
 #define MADKV_WIRE_TYPES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef uint64_t wire_slot;  /* position in the replicated log; the first is 1, 0 is "none" */

@@ -87,10 +87,7 @@ void wire_flags_fail(const struct wire_program *program, const char *flag, const
     exit(WIRE_EXIT_USAGE);
 }
 
-static void fail_unknown(const struct wire_program *program, const char *argument)
-    __attribute__((noreturn));
-
-static void fail_unknown(const struct wire_program *program, const char *argument)
+[[noreturn]] static void fail_unknown(const struct wire_program *program, const char *argument)
 {
     char names[EXPECTED_BYTES - 64] = "";
     size_t size = 0;
@@ -100,10 +97,7 @@ static void fail_unknown(const struct wire_program *program, const char *argumen
     wire_flags_fail(program, NULL, argument, "one of %s--help, --version", names);
 }
 
-static void fail_value(const struct wire_program *program, const struct wire_flag *flag,
-                       const char *given) __attribute__((noreturn));
-
-static void fail_value(const struct wire_program *program, const struct wire_flag *flag,
+[[noreturn]] static void fail_value(const struct wire_program *program, const struct wire_flag *flag,
                        const char *given)
 {
     if (flag->number != NULL)
@@ -217,17 +211,13 @@ static const struct wire_flag *find_letter(const struct wire_program *program, c
     return NULL;
 }
 
-static void tell_help(const struct wire_program *program) __attribute__((noreturn));
-
-static void tell_help(const struct wire_program *program)
+[[noreturn]] static void tell_help(const struct wire_program *program)
 {
     wire_flags_print_help(program);
     exit(WIRE_EXIT_OK);
 }
 
-static void tell_version(const struct wire_program *program) __attribute__((noreturn));
-
-static void tell_version(const struct wire_program *program)
+[[noreturn]] static void tell_version(const struct wire_program *program)
 {
     printf("%s %s\n", program->name, wire_version);
     exit(WIRE_EXIT_OK);

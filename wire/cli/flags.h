@@ -5,7 +5,6 @@
 #ifndef MADKV_WIRE_FLAGS_H
 #define MADKV_WIRE_FLAGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "wire/base/types.h"
@@ -68,9 +67,9 @@ wire_time wire_flags_seconds(const struct wire_program *program, const char *fla
 
 /* "madkv-server: --replica_id: given 'x', expected a number from 0 to 8", exit status 2. Names the variable if the value
  * is from there. Never returns. */
-void wire_flags_fail(const struct wire_program *program, const char *flag, const char *given,
+[[noreturn]] void wire_flags_fail(const struct wire_program *program, const char *flag, const char *given,
                      const char *expected_format, ...)
-    __attribute__((format(printf, 4, 5), noreturn));
+    __attribute__((format(printf, 4, 5)));
 
 /* Returns the first line of the file that a flag names, in UTF-8 and with a NUL behind it. `line` holds it. It stops
  * reading a line that has over 4 KiB. Ends the program as wire_flags_fail does if the file cannot be read. */

@@ -10,7 +10,6 @@
 #ifndef MADKV_WIRE_LAYOUT_H
 #define MADKV_WIRE_LAYOUT_H
 
-#include <stdbool.h>
 #include "wire/base/pack.h"
 
 enum wire_layout { WIRE_LAYOUT_TEXT, WIRE_LAYOUT_TIME, WIRE_LAYOUT_JSON };

@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,7 +25,7 @@ static char node[NAME_BYTES]; /* its name, if it is one */
 static enum wire_layout layout;
 static atomic_bool fleeting_shown; /* the terminal's last line is to be cleared */
 static atomic_bool is_exiting;
-static _Thread_local bool ends_process;
+static thread_local bool ends_process;
 
 /* Bytes that snprintf left in a room of `room`, without the NUL. */
 static size_t fitted(int printed, size_t room)

@@ -40,8 +40,8 @@ void wire_say_gated(struct wire_say_gate *gate, wire_time now, const char *forma
     __attribute__((format(printf, 3, 4)));
 
 /* Says it and ends the process at once with that status, without destructors. */
-void wire_say_die(int status, const char *format, ...)
-    __attribute__((format(printf, 2, 3), noreturn));
+[[noreturn]] void wire_say_die(int status, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* Writes all the bytes to stdout, as they are; false: it takes no more, errno says why. */
 bool wire_print(struct span bytes);

@@ -5,7 +5,7 @@
 
 /* Ends the process by that signal; process 1 exits with 128 plus its number, as a shell would
  * report it. A signal handler may call this. */
-void wire_signals_die_of(int number) __attribute__((noreturn));
+[[noreturn]] void wire_signals_die_of(int number);
 
 /* In process 1, gives that effect to the signals that ask a program to end. */
 void wire_signals_begin(void);

@@ -246,6 +246,6 @@ void wire_deals_add(struct wire_writer *out, const struct wire_known_deal *deal)
 /* Returns a reader for wire_deals_next. It is bad at once if the answer is malformed. */
 struct wire_reader wire_deals_open(struct span bytes, uint64_t *reign, size_t *open,
                                    size_t *prepared);
-bool wire_deals_next(struct wire_reader *deals, struct wire_known_deal *deal);
+bool wire_deals_next(struct wire_reader *list, struct wire_known_deal *deal);
 
 #endif

@@ -1,6 +1,7 @@
 #include "wire/kv/effect.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include "wire/log/feature.h"
 
@@ -16,8 +17,7 @@ bool wire_number_parse(struct span text, int64_t *number)
     int64_t sum = 0;
     for (size_t i = negative; i < text.size; i++) {
         int digit = text.data[i] - '0';
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(sum, 10, &sum) ||
-            __builtin_sub_overflow(sum, digit, &sum))
+        if (digit < 0 || digit > 9 || ckd_mul(&sum, sum, 10) || ckd_sub(&sum, sum, digit))
             return false;
     }
     if (text.size == negative || (!negative && sum == INT64_MIN))
@@ -33,7 +33,7 @@ static enum wire_check_outcome add(int64_t amount, struct wire_content *content,
     int64_t number = 0;
     if (content->exists && !wire_number_parse(content->value, &number))
         return WIRE_CHECK_NO_NUMBER;
-    if (__builtin_add_overflow(number, amount, &number))
+    if (ckd_add(&number, number, amount))
         return WIRE_CHECK_OUT_OF_RANGE;
     wire_writer_clear(room);
     wire_write_raw(room, span_of(text, (size_t)snprintf(text, sizeof text, "%" PRId64, number)));

@@ -3,8 +3,6 @@
 #ifndef MADKV_WIRE_OWN_NAME_H
 #define MADKV_WIRE_OWN_NAME_H
 
-#include <stdbool.h>
-
 /* If host:port begins with this host's name, waits up to a minute until DNS leads it here. The
  * caller then listens, and reports a failure. */
 void wire_own_name_await(const char *flag, const char *address);

@@ -125,13 +125,14 @@ uint64_t state_db_tree_bytes(const struct state_db *self);
 /* As base_on_damage. */
 void state_db_on_damage(void (*start_again)(void));
 /* Sets the damaged state aside and ends the process. part: what is damaged, in words. */
-_Noreturn void state_db_damaged_in(const struct state_db *self, const char *part, const char *what);
+[[noreturn]] void state_db_damaged_in(const struct state_db *self, const char *part,
+                                      const char *what);
 /* Likewise, for data.mdb. */
-_Noreturn void state_db_damaged(const struct state_db *self, const char *what);
+[[noreturn]] void state_db_damaged(const struct state_db *self, const char *what);
 /* The environment's handler of failed assertions. */
 void state_db_on_assertion(MDB_env *env, const char *text);
 /* Ends the process after an error of LMDB. what: the action that failed. code: LMDB's. */
-_Noreturn void state_db_die(const struct state_db *self, const char *what, int code);
+[[noreturn]] void state_db_die(const struct state_db *self, const char *what, int code);
 void state_db_say_index_is_damaged(const struct state_db *self);
 /* As in smr/base.h. */
 void state_db_discard(struct state_db *self, bool keeps_state);

@@ -16,7 +16,8 @@ void state_db_on_damage(void (*start_again)(void))
 }
 
 /* A second thread that meets damage waits for the end of the process. */
-_Noreturn void state_db_damaged_in(const struct state_db *self, const char *part, const char *what)
+[[noreturn]] void state_db_damaged_in(const struct state_db *self, const char *part,
+                                      const char *what)
 {
     while (atomic_exchange(&losing, true))
         pause();
@@ -39,7 +40,7 @@ _Noreturn void state_db_damaged_in(const struct state_db *self, const char *part
     abort();
 }
 
-_Noreturn void state_db_damaged(const struct state_db *self, const char *what)
+[[noreturn]] void state_db_damaged(const struct state_db *self, const char *what)
 {
     state_db_damaged_in(self, "state/data.mdb", what);
 }
@@ -108,7 +109,7 @@ void state_db_drop_aside(struct state_db *self)
     self->has_aside = false;
 }
 
-_Noreturn void state_db_die(const struct state_db *self, const char *what, int code)
+[[noreturn]] void state_db_die(const struct state_db *self, const char *what, int code)
 {
     if (database_is_damage(code))
         state_db_damaged(self, mdb_strerror(code));

@@ -11,8 +11,6 @@
 #ifndef MADKV_ACTORS_ASIDE_H
 #define MADKV_ACTORS_ASIDE_H
 
-#include <stdbool.h>
-
 /* Sets the state in the directory aside. */
 int aside_put(const char *directory);
 bool aside_is_there(const char *directory);

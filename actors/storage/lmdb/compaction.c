@@ -352,7 +352,7 @@ void compaction_note(struct compaction *self, enum compaction_table table, struc
         self->behind_bytes += key.size + value_bytes + RECORD_BYTES;
 }
 
-static _Noreturn void die(const struct compaction_file *file, const char *why)
+[[noreturn]] static void die(const struct compaction_file *file, const char *why)
 {
     wire_say_die(WIRE_EXIT_STORAGE,
                  "'%s/data.mdb' cannot be replaced by its compacted copy: %s; exiting: nothing is "

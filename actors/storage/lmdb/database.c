@@ -391,7 +391,7 @@ struct wanted {
     size_t bytes_max;
 };
 
-static _Noreturn void write_and_exit(const char *directory, const struct wanted *wanted, int to)
+[[noreturn]] static void write_and_exit(const char *directory, const struct wanted *wanted, int to)
 {
     MDB_txn *txn;
     MDB_dbi table;
@@ -405,7 +405,7 @@ static _Noreturn void write_and_exit(const char *directory, const struct wanted 
               : CHILD_DAMAGED);
 }
 
-static _Noreturn void read_and_exit(const char *directory)
+[[noreturn]] static void read_and_exit(const char *directory)
 {
     MDB_txn *txn;
     bool miscounted = false;

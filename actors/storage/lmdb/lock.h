@@ -14,8 +14,6 @@
 #ifndef MADKV_ACTORS_LOCK_H
 #define MADKV_ACTORS_LOCK_H
 
-#include <stdbool.h>
-
 /* After so many sudden ends in quick succession the files may be why. */
 #define LOCK_SUDDEN_ENDS_MAX 3
 

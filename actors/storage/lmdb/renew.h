@@ -14,7 +14,6 @@
 #ifndef MADKV_ACTORS_RENEW_H
 #define MADKV_ACTORS_RENEW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "actors/storage/lmdb/lock.h"

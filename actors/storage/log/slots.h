@@ -8,7 +8,6 @@
 #ifndef MADKV_ACTORS_SLOTS_H
 #define MADKV_ACTORS_SLOTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

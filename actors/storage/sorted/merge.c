@@ -163,8 +163,8 @@ static void begin_output(const struct sorted *self, const struct step *step, str
 {
     const struct sorted_facts *facts = &self->list->facts;
     const uint64_t share = sorted_room(self, SORTED_MERGE) / ROOM_SHARE;
-    const uint64_t origins[SORTED_TABLES] = {
-        [SORTED_PAIRS] = facts->state.origin, [SORTED_STAGED] = facts->staged.origin};
+    const uint64_t origins[SORTED_TABLES] = {[SORTED_PAIRS] = facts->state.origin,
+                                             [SORTED_STAGED] = facts->staged.origin};
     struct sorted_merge *merge = step->merge;
     sorted_key_set(&merge->first, key);
     merge->output =

@@ -168,7 +168,7 @@ bool sorted_plan_fragments(const struct sorted_table *table, const struct sorted
     const uint64_t file_bytes = sorted_plan_file_bytes(demand->live_bytes, sizes);
     size_t most = 0;
     for (const struct sorted_run *run = table->runs; run < table->runs + table->count; run++) {
-        for (size_t first = 0, count; first<run->count; first += count> 0 ? count : 1) {
+        for (size_t first = 0, count; first < run->count; first += count > 0 ? count : 1) {
             count = count_fragments(run, first, file_bytes);
             if (count <= most)
                 continue;

@@ -18,8 +18,8 @@ struct outcome {
     struct wire_writer errors;  /* likewise */
 };
 
-static void __attribute__((format(printf, 2, 3)))
-fail(struct outcome *self, const char *format, ...)
+static void __attribute__((format(printf, 2, 3))) fail(struct outcome *self, const char *format,
+                                                       ...)
 {
     char what[3 * RECORD_KEY_BYTES_MAX];
     va_list arguments;

@@ -281,7 +281,7 @@ static void show_leader(struct run *run)
 
 void rules_run(struct view *view, struct task *task, uint64_t now_us)
 {
-    static void (*const RULES[])(struct run * run) = {
+    static void (*const RULES[])(struct run *run) = {
         [TASK_GET] = get,
         [TASK_LIST] = list,
         [TASK_KEYS] = list_keys,

@@ -2,6 +2,7 @@
 #include "client/redis/commands/command_inside.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 #include <strings.h>
 
 /* --- words ------------------------------------------------------------------------------------ */
@@ -33,7 +34,7 @@ enum unit command_unit(const struct run *run)
 bool command_take_ms(int64_t number, enum unit unit, int64_t *ms)
 {
     *ms = number;
-    return unit != SECONDS || !__builtin_mul_overflow(number, 1000, ms);
+    return unit != SECONDS || !ckd_mul(ms, number, 1000);
 }
 
 bool command_take_life(int64_t number, enum unit unit, uint64_t *life)

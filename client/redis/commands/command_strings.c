@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -279,7 +280,7 @@ static const char *take_amount(const struct run *run, int64_t *amount)
     *amount = 1;
     if (run->said->count > 2 && !command_take_number(run_word(run, 2), amount))
         return NOT_A_NUMBER;
-    if (is_minus && __builtin_sub_overflow(0, *amount, amount))
+    if (is_minus && ckd_sub(amount, 0, *amount))
         return "ERR decrement would overflow";
     return NULL;
 }
@@ -302,7 +303,7 @@ static void run_add(const struct run *run)
     const char *problem = take_amount(run, &amount);
     if (problem == NULL && pair->found && !command_take_number(pair->value, &number))
         problem = NOT_A_NUMBER;
-    if (problem == NULL && __builtin_add_overflow(number, amount, &number))
+    if (problem == NULL && ckd_add(&number, number, amount))
         problem = "ERR increment or decrement would overflow";
     if (problem != NULL) {
         resp_write_error(run->answer, "%s", problem);

@@ -6,7 +6,7 @@
 
 static const uint8_t MARK[] = {0xff, 0xff, 'd', 'b', '0', '0', ':'};
 
-_Static_assert(sizeof MARK == DATABASE_MARK_BYTES, "marks are as long as they say");
+static_assert(sizeof MARK == DATABASE_MARK_BYTES, "marks are as long as they say");
 
 enum { TENS = 4, ONES = 5 }; /* where the number stands in a mark */
 

@@ -9,8 +9,6 @@
 #ifndef MADKV_CLIENT_REDIS_DATABASE_H
 #define MADKV_CLIENT_REDIS_DATABASE_H
 
-#include <stdbool.h>
-
 #include "wire/base/span.h"
 
 #define DATABASES 16

@@ -3,8 +3,6 @@
 #ifndef MADKV_CLIENT_REDIS_CENSUS_H
 #define MADKV_CLIENT_REDIS_CENSUS_H
 
-#include <stdbool.h>
-
 #include "client/net/cache.h"
 
 struct census;

@@ -61,7 +61,7 @@ bool lanes_wake(struct lanes *self, const void *who)
     return false;
 }
 
-_Static_assert(CLIENT_CALLS_MAX <= WIRE_CLIENT_WATCHES_MAX, "each call may be a watch");
+static_assert(CLIENT_CALLS_MAX <= WIRE_CLIENT_WATCHES_MAX, "each call may be a watch");
 
 /* One place stays free for the watch of all keys. */
 static bool is_full(const struct lane *lane)

@@ -2,8 +2,6 @@
 #ifndef MADKV_CLIENT_REDIS_SCRIPT_SERVE_H
 #define MADKV_CLIENT_REDIS_SCRIPT_SERVE_H
 
-#include <stdbool.h>
-
 #define SCRIPT_PROCESS_NAME "madkv-redis-scripts" /* as its first word */
 #define SCRIPT_EXIT_UNCONFINED 3 /* its exit status if it cannot install its filter */
 

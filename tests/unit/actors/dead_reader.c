@@ -2,7 +2,6 @@
 
 #include <check.h>
 #include <lmdb.h>
-#include <stdbool.h>
 #include <sys/wait.h>
 #include <unistd.h>
 

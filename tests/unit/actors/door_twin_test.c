@@ -16,10 +16,7 @@ enum {
 };
 
 /* What a client says, as text with a size, and then a PING, whose answer ends the comparison. */
-#define SAID(text)                                                                                 \
-    {                                                                                              \
-        text, sizeof(text) - 1                                                                     \
-    }
+#define SAID(text) {text, sizeof(text) - 1}
 
 #define READY "\4\x1c\5READY\x0bSocket-Type\0\0\0\6DEALER"
 

@@ -22,7 +22,6 @@
 #ifndef MADKV_TESTS_ACTORS_FRAIL_DISK_H
 #define MADKV_TESTS_ACTORS_FRAIL_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire/base/random.h"

@@ -245,11 +245,11 @@ TEST_EXIT(test_runtime_ends_the_process_when_it_cannot_wait_for_a_socket, WIRE_E
 }
 
 /* The linker's --wrap leads the runtime's calls here. */
-__typeof__(bell_arm) __real_bell_arm, __wrap_bell_arm;
-__typeof__(selector_wait) __real_selector_wait, __wrap_selector_wait;
+typeof(bell_arm) __real_bell_arm, __wrap_bell_arm;
+typeof(selector_wait) __real_selector_wait, __wrap_selector_wait;
 
 static struct toy *late_sender;        /* sends just before the next bell is armed; may be NULL */
-static _Thread_local bool has_sent;    /* it did, and this thread has not waited since */
+static thread_local bool has_sent;    /* it did, and this thread has not waited since */
 static wire_time timeout_after_sending; /* of that wait */
 
 void __wrap_bell_arm(struct bell *bell)

@@ -27,7 +27,7 @@ static struct record {
     uint32_t in_run;        /* a version that a run held at the end of the last life; 0: none */
     uint32_t runs_written;
     unsigned whole_indexes; /* how often the expiry index was compared */
-} * record;
+} *record;
 
 static unsigned below(unsigned end)
 {

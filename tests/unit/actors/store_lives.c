@@ -230,7 +230,7 @@ static struct frail_disk_fate draw_fate(uint64_t seed, uint64_t life)
     return fate;
 }
 
-static _Noreturn void live(uint64_t seed, uint64_t life)
+[[noreturn]] static void live(uint64_t seed, uint64_t life)
 {
     random_numbers.state = seed * 1000003 + life;
     struct frail_disk_fate fate = draw_fate(seed, life);

@@ -23,7 +23,7 @@ void past_begin(struct past *self)
     self->tally = tally;
 }
 
-_Noreturn void past_refute(const char *format, ...)
+[[noreturn]] void past_refute(const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);

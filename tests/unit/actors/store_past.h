@@ -76,7 +76,7 @@ void past_check(struct past *self, struct store *store);
 void past_check_start(struct past *self, struct store *store);
 
 /* Says what is wrong and ends the process. */
-_Noreturn void past_refute(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void past_refute(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Prints the tally. False: something in it never happened, and is named. */
 bool past_report(const struct past *self);

@@ -11,7 +11,7 @@
 /* --- the clock -------------------------------------------------------------------------------- */
 
 /* The linker's --wrap leads all calls of clock_now here. */
-__typeof__(clock_now) __real_clock_now, __wrap_clock_now;
+typeof(clock_now) __real_clock_now, __wrap_clock_now;
 static _Atomic wire_time stopped_at; /* 0: the clock runs */
 
 wire_time __wrap_clock_now(void)

@@ -7,7 +7,7 @@
 #include "wire/base/random.h"
 
 #define NOW_MS UINT64_C(1799071500000) /* 2027-01-04 14:05:00 UTC */
-#define MINUTES(count) ((uint64_t)(count)*60000)
+#define MINUTES(count) ((uint64_t)(count) * 60000)
 
 static void setup(void)
 {

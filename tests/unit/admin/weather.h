@@ -4,8 +4,6 @@
 #ifndef MADKV_TESTS_ADMIN_WEATHER_H
 #define MADKV_TESTS_ADMIN_WEATHER_H
 
-#include <stdbool.h>
-
 #define WEATHER_FRONTS_MAX 4
 
 enum weather_kind {

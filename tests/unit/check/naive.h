@@ -5,8 +5,6 @@
 #ifndef MADKV_TESTS_UNIT_CHECK_NAIVE_H
 #define MADKV_TESTS_UNIT_CHECK_NAIVE_H
 
-#include <stdbool.h>
-
 #include "tools/check/history.h"
 
 /* Calls that naive_is_linearizable takes at most: it tries their permutations. */

@@ -326,7 +326,7 @@ static const struct {
 /* The format number that this program writes. */
 static unsigned format_of(int number)
 {
-    static void (*const writes[])(struct wire_writer * out) = {
+    static void (*const writes[])(struct wire_writer *out) = {
         [IMAGE] = write_image,
         [FEATURES] = write_image_with_features,
         [SNAPSHOT] = write_snapshot_mark,

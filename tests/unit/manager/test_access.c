@@ -212,7 +212,7 @@ TEST(test_full_list_refuses_a_client_and_takes_a_removal)
 
 /* --- dates and histories ---------------------------------------------------------------------- */
 
-#define DAY(number) ((uint64_t)WIRE_LIST_VERSION_MAX + (uint64_t)(number)*1000)
+#define DAY(number) ((uint64_t)WIRE_LIST_VERSION_MAX + (uint64_t)(number) * 1000)
 
 /* text: a letter for each client, followed by the day of its change, or by `-` if it is removed. */
 static struct wire_list dated(uint64_t version, const char *text)

@@ -244,7 +244,7 @@ static struct wire_deal name_of(const struct state *s, int t)
 static uint8_t asked_of(int call)
 {
     bool patient = (scene->patient >> call & 1) != 0;
-    return scene->parts[call] & (patient ? 0xff : (uint8_t) ~(1 << scene->home[call]));
+    return scene->parts[call] & (patient ? 0xff : (uint8_t)~(1 << scene->home[call]));
 }
 
 static void conduct(const struct state *s, int t)

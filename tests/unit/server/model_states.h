@@ -15,10 +15,7 @@ struct model_states {
 };
 
 /* An initializer, outside of functions, for an array of so many states. */
-#define MODEL_STATES(array, max)                                                                   \
-    {                                                                                              \
-        (array), sizeof *(array), (max), (uint32_t[2 * (max)]){0}, 0                               \
-    }
+#define MODEL_STATES(array, max) {(array), sizeof *(array), (max), (uint32_t[2 * (max)]){0}, 0}
 
 static inline void model_forget(struct model_states *self)
 {

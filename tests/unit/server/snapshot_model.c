@@ -11,7 +11,6 @@
  * widens to it, and the function must not notice.
  *
  * The search must also find a violation for each of the mistakes below. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

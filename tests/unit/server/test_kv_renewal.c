@@ -34,9 +34,8 @@ static enum wire_status apply(enum wire_kv_op op, enum wire_effect_kind kind, ui
     wire_check_encode(&check, &part);
     wire_try_encode(&(struct wire_try){.deal = {3, 7, 1}, .part = wire_writer_span(&part)}, &try);
     wire_kv_call_encode(
-        &(struct wire_kv_call) {
-            .op = op, .value = wire_writer_span(op == WIRE_KV_TRY ? &try : &part)
-        },
+        &(struct wire_kv_call){.op = op,
+                               .value = wire_writer_span(op == WIRE_KV_TRY ? &try : &part)},
         &body);
     moment.slot++;
     const enum wire_status status =

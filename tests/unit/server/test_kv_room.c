@@ -25,7 +25,7 @@ TEST(test_kv_room_gives_each_its_own)
         size_t total = 0;
         for (size_t i = 0; i < RECORDS; i++) {
             taken[i] = kv_room_take(&room, size_of(i));
-            ck_assert_uint_eq((uintptr_t)taken[i] % _Alignof(max_align_t), 0);
+            ck_assert_uint_eq((uintptr_t)taken[i] % alignof(max_align_t), 0);
             memset(taken[i], (int)i, size_of(i));
             total += size_of(i);
             ck_assert_uint_ge(room.taken, total);

@@ -7,7 +7,6 @@
  * A "told" bit says that the sender knew of the newer disk when it spoke.
  *
  * The model has no snapshots, no comparison of logs and no time: the simulator has those. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 
-#define ROUND(number, n) ((number)*WIRE_ELECTORATE_ROUNDS + (n))
+#define ROUND(number, n) ((number) * WIRE_ELECTORATE_ROUNDS + (n))
 
 static const struct wire_electorate three = {.voters = 3};
 static const struct wire_electorate five = {.voters = 5};

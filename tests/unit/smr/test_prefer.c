@@ -15,7 +15,7 @@
 
 enum { REPLICAS = 3, PREFERRED = 1, CHOSEN = 1000 };
 
-#define SECONDS(n) ((n)*WIRE_SECOND)
+#define SECONDS(n) ((n) * WIRE_SECOND)
 
 /* --- the leader --------------------------------------------------------------------------------
  */

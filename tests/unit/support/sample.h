@@ -3,7 +3,6 @@
 #ifndef MADKV_TESTS_SUPPORT_SAMPLE_H
 #define MADKV_TESTS_SUPPORT_SAMPLE_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 enum { SAMPLE_ONE_IN = 5 };

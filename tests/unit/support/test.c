@@ -2,7 +2,6 @@
 #include "tests/unit/support/test.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +38,7 @@ static bool is_in_file_of(size_t index, const struct test_entry *entry)
     return index < entry_count && strcmp(entries[index].file, entry->file) == 0;
 }
 
-static _Noreturn void refuse(const struct test_entry *entry, const char *why)
+[[noreturn]] static void refuse(const struct test_entry *entry, const char *why)
 {
     fprintf(stderr, "%s:%d: %s\n", entry->file, entry->line, why);
     exit(EXIT_FAILURE);

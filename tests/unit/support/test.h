@@ -75,6 +75,6 @@ void test_register(struct test_entry entry);
     }                                                                                              \
     END_TEST                                                                                       \
     TEST_REGISTER(register_##name, .test = (name), __VA_ARGS__)                                    \
-    static void name##_body(int _i __attribute__((unused)))
+    static void name##_body([[maybe_unused]] int _i)
 
 #endif

@@ -106,8 +106,8 @@ static enum wire_error decide(enum wire_check_outcome outcome, int count, struct
 
 TEST(test_decide_has_an_item_for_each_guard_and_effect_of_others)
 {
-    static const int needed[WIRE_CHECK_OUTCOMES] = {
-        [WIRE_CHECK_HELD] = 3, [WIRE_CHECK_NOT_HELD] = 2};
+    static const int needed[WIRE_CHECK_OUTCOMES] = {[WIRE_CHECK_HELD] = 3,
+                                                    [WIRE_CHECK_NOT_HELD] = 2};
     struct wire_decide read;
     for (int outcome = 0; outcome < WIRE_CHECK_OUTCOMES; outcome++)
         for (int count = 0; count < 5; count++)

@@ -3,10 +3,7 @@
 #include "tests/unit/support/test.h"
 #include "wire/cli/text.h"
 
-#define TEXT(literal)                                                                              \
-    {                                                                                              \
-        literal, sizeof(literal) - 1                                                               \
-    }
+#define TEXT(literal) {literal, sizeof(literal) - 1}
 
 static const struct {
     struct {

@@ -10,11 +10,10 @@ extern const char *lost_given;
 
 /* For a command's table of flags. */
 #define LOST_FLAG                                                                                  \
-    {                                                                                              \
-        .name = "lost", .argument = "PARTITION,...",                                               \
-        .help = "leave out these partitions, such as s2; the result is partial",                   \
-        .text = &lost_given                                                                        \
-    }
+    {.name = "lost",                                                                               \
+     .argument = "PARTITION,...",                                                                  \
+     .help = "leave out these partitions, such as s2; the result is partial",                      \
+     .text = &lost_given}
 
 /* Returns the partitions that the flag names. Ends the program on bad input. */
 struct wire_partitions lost_take(const struct admin *admin);

@@ -8,7 +8,6 @@
 #ifndef MADKV_TOOLS_ADMIN_LISTING_H
 #define MADKV_TOOLS_ADMIN_LISTING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,11 +11,10 @@ extern const char *until_given;
 
 /* For a command's table of flags, and for its help. */
 #define UNTIL_FLAG                                                                                 \
-    {                                                                                              \
-        .name = "until", .argument = "TIME",                                                       \
-        .help = "of a backup made with --follow: take its last moment up to this time",            \
-        .text = &until_given                                                                       \
-    }
+    {.name = "until",                                                                              \
+     .argument = "TIME",                                                                           \
+     .help = "of a backup made with --follow: take its last moment up to this time",               \
+     .text = &until_given}
 #define UNTIL_HELP                                                                                 \
     "TIME is like '2027-01-04 14:04', '14:04:30 UTC', 'yesterday 23:00 +02:00' or '10m ago'.\n"    \
     "Without a zone it is local. The replay needs room for two copies of all pairs in\n"           \

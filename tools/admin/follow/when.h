@@ -2,7 +2,6 @@
 #ifndef MADKV_TOOLS_ADMIN_WHEN_H
 #define MADKV_TOOLS_ADMIN_WHEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { WHEN_BYTES = 48, WHEN_SPAN_BYTES = 80 };

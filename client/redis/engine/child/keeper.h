@@ -11,8 +11,6 @@
 #ifndef MADKV_CLIENT_REDIS_ENGINE_KEEPER_H
 #define MADKV_CLIENT_REDIS_ENGINE_KEEPER_H
 
-#include <stdbool.h>
-
 #define KEEPER_NAME "madkv-engine" /* argv[0]; the program and the folder follow */
 /* argv[0] of a process that confines itself likewise, and then becomes Redis' checker of snapshots.
  * The program, the folder and the snapshot's path within it follow. */
@@ -21,7 +19,7 @@
 
 /* Returns true if this process was started under one of those names. */
 bool keeper_is_this(int count, char *const *arguments);
-void keeper_run(char *const *arguments) __attribute__((noreturn));
+[[noreturn]] void keeper_run(char *const *arguments);
 /* Returns true if the kernel can keep the engine from other files. */
 bool keeper_hides_files(void);
 

@@ -2,7 +2,6 @@
 #ifndef MADKV_CLIENT_REDIS_ENGINE_OUTPUT_H
 #define MADKV_CLIENT_REDIS_ENGINE_OUTPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { OUTPUT_LINE_BYTES = 200 }; /* are kept of a line */
