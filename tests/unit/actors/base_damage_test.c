@@ -288,7 +288,8 @@ TEST(test_base_makes_room_step_by_step_names_each_folder_and_keeps_diverged_file
     ck_assert_int_eq(aside_put(base_directory), 0);
     assert_discards("outdated", false);
     assert_discards("state.damaged", false);
-    ck_assert_str_eq(capture_run(discard, &(bool){false}).err, "");
+    const struct capture quiet = capture_run(discard, &(bool){false});
+    ck_assert_str_eq(quiet.err, "");
     assert_there("diverged/1/journal", true);
     assert_there("diverged/1/state", true);
 }

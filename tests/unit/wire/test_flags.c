@@ -230,7 +230,8 @@ TEST(test_flags_mistake_is_one_line_and_status_2)
 TEST(test_flags_help_goes_to_stdout)
 {
     struct capture seen = run((struct trial){"FILE", {"--replica_id", "1", "--help"}});
-    ck_assert_str_eq(run((struct trial){"FILE", {"--replica_id", "1", "-h"}}).out, seen.out);
+    const struct capture by_letter = run((struct trial){"FILE", {"--replica_id", "1", "-h"}});
+    ck_assert_str_eq(by_letter.out, seen.out);
     ck_assert_int_eq(seen.status, 0);
     ck_assert_str_eq(seen.err, "");
     ck_assert_ptr_eq(strstr(seen.out, "usage: madkv-try [flags] FILE\nTries.\n"), seen.out);
@@ -252,7 +253,8 @@ TEST(test_flags_help_keeps_what_only_tests_use_apart)
 TEST(test_flags_version_goes_to_stdout)
 {
     struct capture seen = run((struct trial){NULL, {"--version"}});
-    ck_assert_str_eq(run((struct trial){NULL, {"-V"}}).out, seen.out);
+    const struct capture by_letter = run((struct trial){NULL, {"-V"}});
+    ck_assert_str_eq(by_letter.out, seen.out);
     ck_assert_int_eq(seen.status, 0);
     char expected[80];
     snprintf(expected, sizeof expected, "madkv-try %s\n", wire_version);

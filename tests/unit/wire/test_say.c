@@ -229,7 +229,8 @@ static void say_beside_a_journal(void *context)
 
 TEST(test_say_gives_other_readers_no_priorities)
 {
-    ck_assert_str_eq(capture_run(say_beside_a_journal, NULL).err, "madkv: to a file\n");
+    const struct capture beside = capture_run(say_beside_a_journal, NULL);
+    ck_assert_str_eq(beside.err, "madkv: to a file\n");
 }
 
 TEST(test_print_waits_until_a_pipe_that_never_blocks_has_room)
