@@ -7,6 +7,7 @@ import subprocess
 from backup_tests import admin, dump
 from harness import EXIT_FAILED, EXIT_STORAGE, EXIT_USAGE, run
 from lab.checks import kill, require, wait_until
+from lab.cluster import pause_child
 from lab.guests import python_module
 from lab.processes import running
 
@@ -79,7 +80,7 @@ def test_restore_outlasts_a_crash_and_an_interruption_and_undoes_no_write(place)
         command = cluster.command("madkv-admin", "restore", saved, "--prefix", "a/")
         with team.watch(names[0]) as watch, running(command, stdout=subprocess.DEVNULL) as tool:
             next(event for event in watch if event.value)
-            tool.send_signal(signal.SIGSTOP)
+            pause_child(tool.pid)
             done = team.count(prefix="a/")
             team.put_many(dict.fromkeys(names[::2], "new"))
             kill(cluster, cluster.leader("s0"))

@@ -186,7 +186,7 @@ def test_engine_runs_confined_and_dies_with_its_owner(place):
         engine.expire_lease()
         require(member.call("GET", "k") == b"v", "the key is lost")
         pids = member.engine_pids()
-        os.kill(member.process.pid, signal.SIGSTOP)
+        local.pause_child(member.process.pid)
         os.kill(pids[0], signal.SIGKILL)
         member.kill()
         wait_until("rid of the engine", lambda: not any(map(stat, pids)))
@@ -257,7 +257,7 @@ def test_engine_forwards_only_for_processes_that_may_write(place):
         reader = engine.add("--key_file", f"{directory}/reader.key", words="may only read; expected one that may write")
         require(reader.process.wait() == EXIT_USAGE and "forwarding" not in reader.log(), reader.log())
 
-        os.kill(other.process.pid, signal.SIGSTOP)
+        local.pause_child(other.process.pid)
         for key in engine.keys("t"):
             engine.delete(key)
         owner.wait_says("closed the link of a madkv-redis")
