@@ -358,6 +358,7 @@ def bare_root(place, packages):
     for path in packages:
         with subprocess.Popen(["dpkg-deb", "--fsys-tarfile", path], stdout=subprocess.PIPE) as taken:
             subprocess.run(into, stdin=taken.stdout, check=True)
+    Installed.run("/sbin/ldconfig", "-r", root)   # a link may name the library of a newer compiler
     return root
 
 
