@@ -14,6 +14,7 @@ NPM_VERSIONS = {
     "@keyv/redis": "6.3.0", "unstorage": "1.17.6", "bullmq": "6.9.14", "bull": "4.16.5", "bee-queue": "2.0.0",
     "node-resque": "9.8.0", "socket.io": "4.8.4", "@socket.io/redis-adapter": "8.3.0",
 }
+OLDER_PEERS = {"unstorage": {"ioredis": "5.11.1"}}  # npm refuses these packages beside the newest release
 NPM_BEFORE = "2027-01-08"  # pins the packages that those depend on: npm ignores later releases
 
 
@@ -24,9 +25,12 @@ def install_from_npm(place, packages):
     version = execute(["node", "--print", "process.versions.node"]).stdout.strip()
     if int(version.partition(".")[0]) < NODE_OLDEST:
         raise Skip(f"found Node.js {version}; expected {NODE_OLDEST} or newer")
+    versions = dict(NPM_VERSIONS)
+    for name in packages:
+        versions.update(OLDER_PEERS.get(name, {}))
     done = execute(["npm", "install", "--prefix", place.directory, f"--before={NPM_BEFORE}", "--prefer-offline",
                     "--ignore-scripts", "--omit=optional", "--no-audit", "--no-fund", "--fetch-retry-mintimeout=500",
-                    *(f"{name}@{NPM_VERSIONS[name]}" for name in ("ioredis", "redis", *packages))],
+                    *(f"{name}@{versions[name]}" for name in ("ioredis", "redis", *packages))],
                    timeout=TOOL_TIMEOUT_S)
     if done.status != EXIT_OK:
         raise Skip(f"npm cannot install the packages: {done.stderr.strip()[:300]}")
