@@ -151,8 +151,7 @@ static bool put_mark(const struct archive_place *place)
     char text[MARK_BYTES];
     mark_text(place->is_made, text);
     int file = openat(place->directory, MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool written =
-        file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text) && fsync(file) == 0;
+    bool written = file >= 0 && wire_write_all(file, span_text(text)) && fsync(file) == 0;
     if (file >= 0)
         written = close(file) == 0 && written;
     if (written)
@@ -310,8 +309,7 @@ int archive_complete(struct archive_place *place, const struct archive *archive)
     struct wire_writer out = {0};
     archive_encode(archive, &out);
     int file = openat(place->directory, UNFINISHED, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool written =
-        file >= 0 && write(file, out.data, out.size) == (ssize_t)out.size && fsync(file) == 0;
+    bool written = file >= 0 && wire_write_all(file, wire_writer_span(&out)) && fsync(file) == 0;
     if (file >= 0)
         written = close(file) == 0 && written;
     wire_writer_free(&out);
