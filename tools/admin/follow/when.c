@@ -14,7 +14,8 @@ enum {
     HOUR_S = 3600,
     DAY_S = 86400,
     MONTH_S = 31 * DAY_S,
-    NUMBER_DIGITS_MAX = 10,
+    NUMBER_DIGITS_MAX = 10, /* as the seconds since 1970 have */
+    MS_DIGITS = 13,         /* of the milliseconds since 1970 */
 };
 
 #define SPAN_MS_MAX (UINT64_C(1000) * DAY_S * 365 * 100)
@@ -228,38 +229,51 @@ static bool take_named_day(const char **at, struct date *date)
     return true;
 }
 
-static bool take_day(const char **at, struct date *date)
+/* Takes "2027-01-04", "2027/01/04" or "20270104". */
+static bool take_numbered_day(const char **at, struct date *date)
 {
     struct tm *fields = &date->fields;
-    date->weekday = take_name(at, WEEKDAYS);
-    if (date->weekday >= 0)
-        *at += strspn(*at, ", ");
-    if (take_named_day(at, date))
-        return true;
-    if (!take_year(at, date)) {
-        date->days_back = take_word(at, "yesterday");
-        if (date->days_back == 0)
-            take_word(at, "today");
-        return date->weekday < 0;
-    }
-    date->days_back = -1;
+    if (!take_field(at, 4, 9999, &fields->tm_year))
+        return false;
+    const bool is_compact = isdigit((unsigned char)**at);
     const char separator = **at == '/' ? '/' : '-';
-    const bool fits = take_char(at, separator) && take_field(at, 2, 12, &fields->tm_mon) &&
-                      take_char(at, separator) && take_field(at, 2, 31, &fields->tm_mday);
+    const bool fits =
+        (is_compact || take_char(at, separator)) && take_field(at, 2, 12, &fields->tm_mon) &&
+        (is_compact || take_char(at, separator)) && take_field(at, 2, 31, &fields->tm_mday);
+    fields->tm_year -= 1900;
     fields->tm_mon -= 1;
+    date->days_back = -1;
     if (!take_char(at, 't'))
         skip_blanks(at);
     return fits;
 }
 
+static bool take_day(const char **at, struct date *date)
+{
+    date->weekday = take_name(at, WEEKDAYS);
+    if (date->weekday >= 0)
+        *at += strspn(*at, ", ");
+    if (take_named_day(at, date))
+        return true;
+    if (strspn(*at, DIGITS) >= 4)
+        return take_numbered_day(at, date);
+    date->days_back = take_word(at, "yesterday");
+    if (date->days_back == 0)
+        take_word(at, "today");
+    return date->weekday < 0;
+}
+
+/* Takes "14:04", "2:04:30.25 pm" or "140430.25". */
 static const char *take_time_of_day(const char **at, struct date *date)
 {
     struct tm *fields = &date->fields;
     uint64_t hour;
+    const bool is_compact = strspn(*at, DIGITS) == 6;
     const int digits = take_digits(at, 2, &hour);
-    if (digits == 0 || hour > 23 || !take_char(at, ':') || !take_field(at, 2, 59, &fields->tm_min))
+    if (digits == 0 || hour > 23 || !(is_compact || take_char(at, ':')) ||
+        !take_field(at, 2, 59, &fields->tm_min))
         return ANY;
-    if (take_char(at, ':')) {
+    if (is_compact || take_char(at, ':')) {
         if (!take_field(at, 2, 59, &fields->tm_sec))
             return ANY;
         date->ms = take_fraction(at, true);
@@ -372,8 +386,8 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     tzset();
     if (digits <= 2 && at[digits] == '/' && isdigit((unsigned char)at[digits + 1]))
         return "the year first, as in '2027-01-04 14:04'";
-    if (digits == NUMBER_DIGITS_MAX)
-        return "an @ in front of the seconds since 1970";
+    if (digits == NUMBER_DIGITS_MAX || digits == MS_DIGITS)
+        return "an @ in front of the seconds or milliseconds since 1970";
     if (!take_day(&at, &date))
         return ANY;
     if (*at == '\0' && date.days_back != 0)
@@ -404,6 +418,9 @@ const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
     uint64_t number;
     if (take_word(&at, "now")) {
         *time_ms = now_ms;
+    } else if (*at == '@' && strspn(at + 1, DIGITS) == MS_DIGITS) {
+        at++;
+        take_digits(&at, MS_DIGITS, time_ms);
     } else if (take_char(&at, '@') && take_digits(&at, NUMBER_DIGITS_MAX, &number) > 0) {
         *time_ms = number * 1000 + take_fraction(&at, false);
     } else if (take_span(&at, false, &number) && take_word(&at, "ago") && number < now_ms) {
