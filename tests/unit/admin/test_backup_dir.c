@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "tests/unit/admin/command.h"
+#include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
 #include "tools/admin/backup/archive.h"
 #include "tools/admin/backup/backup_dir.h"
@@ -106,6 +108,33 @@ TEST(test_failed_backup_takes_away_what_it_wrote)
     archive_close(&place);
     ck_assert(is_there("given"));
     ck_assert_int_eq(rmdir(path_of("given")), 0); /* it is empty */
+}
+
+/* The kernel cuts the write short at the limit. `context` is true to write the manifest, else pairs. */
+static void write_beyond_the_limit(void *context)
+{
+    enum { LIMIT_BYTES = 200 }; /* the message has to fit, too */
+    static const uint8_t pairs[2 * LIMIT_BYTES];
+    static const struct archive archive = {.partition_count = WIRE_PARTITION_COUNT_MAX};
+    struct archive_place place;
+    struct archive_file file;
+    back_up("new", BEGUN, &place);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    setrlimit(RLIMIT_FSIZE, &(struct rlimit){LIMIT_BYTES, LIMIT_BYTES});
+    if (*(const bool *)context)
+        _exit(archive_complete(&place, &archive));
+    archive_file_create(&place, 0, &file);
+    archive_file_write(&file, span_of(pairs, sizeof pairs));
+    _exit(archive_file_end(&file));
+}
+
+TEST(test_short_write_of_a_backup_names_its_cause)
+{
+    for (int i = 0; i < 2; i++) {
+        const struct capture seen = capture_run(write_beyond_the_limit, &(bool){i == 1});
+        ck_assert_int_eq(seen.status, WIRE_EXIT_STORAGE);
+        ck_assert_msg(strstr(seen.err, "cannot be written: File too large"), "%s", seen.err);
+    }
 }
 
 TEST(test_killed_backup_goes_with_the_next_one)

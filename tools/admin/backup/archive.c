@@ -417,10 +417,14 @@ static int fail_file(const struct archive_file *file, const char *what)
     return WIRE_EXIT_STORAGE;
 }
 
-static int fail_write(const struct archive_file *file)
+/* Names the cause in errno. `verb` is "read" or "written". */
+static int fail_io(const struct archive_file *file, const char *verb)
 {
-    return fail_file(file, errno == ENOSPC ? "cannot be written: no room is left on the disk"
-                                           : "cannot be written");
+    char name[NAME_BYTES];
+    const char *cause = errno == ENOSPC ? "no room is left on the disk" : strerror(errno);
+    wire_say("'%s/%s' cannot be %s: %s", file->place->path, part_name(file->partition, name), verb,
+             cause);
+    return WIRE_EXIT_STORAGE;
 }
 
 int archive_file_write(struct archive_file *file, struct span pairs)
@@ -434,14 +438,14 @@ int archive_file_write(struct archive_file *file, struct span pairs)
     if (fwrite(head, sizeof head, 1, file->file) == 1 &&
         fwrite(pairs.data, pairs.size, 1, file->file) == 1)
         return WIRE_EXIT_OK;
-    return fail_write(file);
+    return fail_io(file, "written");
 }
 
 int archive_file_end(struct archive_file *file)
 {
     if (fflush(file->file) == 0 && (file->place->is_scratch || fsync(fileno(file->file)) == 0))
         return WIRE_EXIT_OK;
-    return fail_write(file);
+    return fail_io(file, "written");
 }
 
 int archive_file_rewind(struct archive_file *file)
@@ -449,7 +453,7 @@ int archive_file_rewind(struct archive_file *file)
     file->part = (struct archive_part){0};
     if (fflush(file->file) == 0 && fseek(file->file, 0, SEEK_SET) == 0)
         return WIRE_EXIT_OK;
-    return fail_write(file);
+    return fail_io(file, "written");
 }
 
 static bool is_complete(const struct archive_part *read, const struct archive_part *expected)
@@ -467,7 +471,7 @@ int archive_file_read(struct archive_file *file, const struct archive_part *expe
     size_t got = fread(head, 1, sizeof head, file->file);
     *pairs = span_of(NULL, 0);
     if (ferror(file->file))
-        return fail_file(file, "cannot be read");
+        return fail_io(file, "read");
     if (got == 0 && is_complete(&file->part, expected))
         return WIRE_EXIT_OK;
     if (got < sizeof head)
@@ -477,7 +481,7 @@ int archive_file_read(struct archive_file *file, const struct archive_part *expe
         return fail_file(file, "is damaged");
     file->room = wire_realloc(file->room, size);
     if (fread(file->room, 1, size, file->file) != size)
-        return fail_file(file, ferror(file->file) ? "cannot be read" : "is cut short");
+        return ferror(file->file) ? fail_io(file, "read") : fail_file(file, "is cut short");
     struct span read = span_of(file->room, size);
     if (checksum_of(file, read) != wire_get_u64(head + 4) ||
         smr_snapshot_check(read, span_of(NULL, 0)) != WIRE_OK)
