@@ -243,7 +243,8 @@ static bool take_numbered_day(const char **at, struct date *date)
     fields->tm_year -= 1900;
     fields->tm_mon -= 1;
     date->days_back = -1;
-    if (!take_char(at, 't'))
+    /* In "2027-01-04-05:00" the dash may begin a zone's offset. */
+    if (!take_char(at, 't') && !take_char(at, '_') && !(is_compact && take_char(at, '-')))
         skip_blanks(at);
     return fits;
 }
@@ -263,17 +264,18 @@ static bool take_day(const char **at, struct date *date)
     return date->weekday < 0;
 }
 
-/* Takes "14:04", "2:04:30.25 pm" or "140430.25". */
+/* Takes "14:04" or "2:04:30.25 pm"; behind a whole date also "1404" or "140430.25". */
 static const char *take_time_of_day(const char **at, struct date *date)
 {
     struct tm *fields = &date->fields;
     uint64_t hour;
-    const bool is_compact = strspn(*at, DIGITS) == 6;
+    const size_t run = strspn(*at, DIGITS);
+    const bool is_compact = (run == 4 || run == 6) && date->days_back < 0 && !date->lacks_year;
     const int digits = take_digits(at, 2, &hour);
     if (digits == 0 || hour > 23 || !(is_compact || take_char(at, ':')) ||
         !take_field(at, 2, 59, &fields->tm_min))
         return ANY;
-    if (is_compact || take_char(at, ':')) {
+    if (is_compact ? run == 6 : take_char(at, ':')) {
         if (!take_field(at, 2, 59, &fields->tm_sec))
             return ANY;
         date->ms = take_fraction(at, true);
@@ -411,6 +413,22 @@ static const char *parse_date(const char *at, uint64_t now_ms, uint64_t *time_ms
     return resolve(&date, time_ms);
 }
 
+/* Takes seconds, or thousandths, millionths or billionths of one, which it tells by their digits. */
+static const char *take_since_1970(const char **at, uint64_t *time_ms)
+{
+    const size_t digits = strspn(*at, DIGITS);
+    if (digits == MS_DIGITS || digits == MS_DIGITS + 3 || digits == MS_DIGITS + 6) {
+        take_digits(at, MS_DIGITS, time_ms);
+        *at += digits - MS_DIGITS;
+        return NULL;
+    }
+    if (digits == 0 || digits > NUMBER_DIGITS_MAX)
+        return "the seconds or milliseconds since 1970 behind the @";
+    take_digits(at, NUMBER_DIGITS_MAX, time_ms);
+    *time_ms = *time_ms * 1000 + take_fraction(at, false);
+    return NULL;
+}
+
 const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
 {
     skip_blanks(&text);
@@ -418,11 +436,8 @@ const char *when_parse(const char *text, uint64_t now_ms, uint64_t *time_ms)
     uint64_t number;
     if (take_word(&at, "now")) {
         *time_ms = now_ms;
-    } else if (*at == '@' && strspn(at + 1, DIGITS) == MS_DIGITS) {
-        at++;
-        take_digits(&at, MS_DIGITS, time_ms);
-    } else if (take_char(&at, '@') && take_digits(&at, NUMBER_DIGITS_MAX, &number) > 0) {
-        *time_ms = number * 1000 + take_fraction(&at, false);
+    } else if (take_char(&at, '@')) {
+        problem = take_since_1970(&at, time_ms);
     } else if (take_span(&at, false, &number) && take_word(&at, "ago") && number < now_ms) {
         *time_ms = now_ms - number;
     } else {
