@@ -74,7 +74,7 @@ uint64_t state_db_tree_bytes(const struct state_db *self)
  * that a full disk has room for that transaction. Returns false if it had none. */
 static bool leave_tree(struct state_db *self)
 {
-    database_unreserve(self->env);
+    database_unreserve(self->env, 0);
     state_db_begin(self);
     state_db_delete(self, META, span_text(RUNS_NAME));
     return !state_db_end(self);

@@ -593,11 +593,11 @@ bool database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes)
     return disk_allocate(file, extent, bytes);
 }
 
-void database_unreserve(MDB_env *env)
+void database_unreserve(MDB_env *env, uint64_t kept_bytes)
 {
     int file;
-    if (database_reserved(env) >= FULL_BYTES && mdb_env_get_fd(env, &file) == 0)
-        shorten(file, bytes_of(env), 0);
+    if (database_reserved(env) >= kept_bytes + FULL_BYTES && mdb_env_get_fd(env, &file) == 0)
+        shorten(file, bytes_of(env), kept_bytes);
 }
 
 bool database_give_back(const char *directory, uint64_t bytes)

@@ -111,8 +111,8 @@ bool database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes);
 /* Gives the disk so many of the bytes that <directory>/data.mdb has allocated behind its end, if it
  * has that many. Nobody may have the file open. Returns true if it has. */
 bool database_give_back(const char *directory, uint64_t bytes);
-/* Gives all those bytes back. No transaction may write meanwhile. */
-void database_unreserve(MDB_env *env);
+/* Gives those bytes of an open file back, all but `kept_bytes`. No transaction may write meanwhile. */
+void database_unreserve(MDB_env *env, uint64_t kept_bytes);
 /* Returns how many bytes are allocated behind the last page. */
 uint64_t database_reserved(MDB_env *env);
 

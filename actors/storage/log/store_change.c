@@ -2,6 +2,7 @@
  * what the next one does, when it is due, and what changes after it. */
 #include <errno.h>
 
+#include "actors/os/disk.h"
 #include "actors/storage/lmdb/database.h"
 #include "actors/storage/log/store_private.h"
 
@@ -79,14 +80,30 @@ uint64_t store_unused_bytes(struct store *self)
     return unused;
 }
 
+/* Writes in flight take the disk twice, in the log and in their checkpoint. The log's file stays long after
+ * a cut, and a short disk has no room for its compaction. So a checkpoint that lacks room gets allocated
+ * space, as far as free pages can serve deletes in its place; they count half, as in look_for_room.
+ * The applier names a small need at all times, and another program must not get the space by that. */
+static void yield_to_checkpoint(struct store *self, uint64_t for_deletes)
+{
+    const uint64_t need = self->checkpoint_need;
+    if (need <= STORE_START_BYTES || need <= disk_free_bytes(self->path))
+        return;
+    const uint64_t spare = store_unused_bytes(self) / 2;
+    database_unreserve(self->tables.env, spare < self->reserve_bytes
+                                             ? for_deletes - spare
+                                             : for_deletes - self->reserve_bytes);
+}
+
 /* It leaves the disk what the next checkpoint needs. It also leaves what logs need to take writes,
  * unless deletes would then have no room once another program takes the rest. */
 static void allocate_for_deletes(struct store *self)
 {
     MDB_env *env = self->tables.env;
     uint64_t need = self->checkpoint_need;
-    self->is_at_quota = !database_reserve(env, self->reserve_bytes + (uint64_t)WIRE_SPARED_BYTES,
-                                          STORE_START_BYTES + need) ||
+    const uint64_t for_deletes = self->reserve_bytes + (uint64_t)WIRE_SPARED_BYTES;
+    yield_to_checkpoint(self, for_deletes);
+    self->is_at_quota = !database_reserve(env, for_deletes, STORE_START_BYTES + need) ||
                         !database_reserve(env, STORE_LOW_BYTES, 2 * STORE_LOW_BYTES + need);
     self->allocated = database_reserved(env);
 }

@@ -475,6 +475,49 @@ TEST(test_log_gives_its_free_pages_to_a_short_disk)
     small_disk_run(compact_on_a_short_disk, NULL);
 }
 
+/* Returns the disk's free bytes once the log has heard of that need. */
+static uint64_t free_for_checkpoint(uint64_t need)
+{
+    stand.log.ops->leave(stand.log.self, need, 0);
+    ck_assert_int_eq(store_settle(stand.store), 0);
+    now = stand.log.ops->compact(stand.log.self, now);
+    return disk_free_bytes(base_directory);
+}
+
+static void need_room_beside_a_long_log(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 80 * MB);
+    open_log(false);
+    put_slots(1, SLOTS, 1);
+    ck_assert_int_eq(store_settle(stand.store), 0);
+    state_leave_free(0);
+    ck_assert_uint_lt(free_for_checkpoint(5 * MB), MB); /* no page is free */
+    free_for_checkpoint(0);
+    cut_log(SLOTS - KEPT_SLOTS); /* the rest is too much for a compaction on this disk */
+    for (int i = 0; store_unused_bytes(stand.store) < 20 * MB; i++) {
+        ck_assert_int_lt(i, STEPS_MAX);
+        free_for_checkpoint(0);
+    }
+    ck_assert_uint_lt(free_for_checkpoint(MB), MB);
+    ck_assert_uint_ge(free_for_checkpoint(5 * MB), 5 * MB);
+    for (int i = 0; i < 5; i++) { /* another program takes each byte that the log gives */
+        state_leave_free(0);
+        free_for_checkpoint(5 * MB);
+    }
+    ck_assert_uint_ge(stand.store->allocated, WIRE_SPARED_BYTES);
+    for (wire_slot last = SLOTS; last < SLOTS + 1000; last += 20) {
+        put_slots(last + 1, last + 20, 1);
+        cut_log(last);
+    }
+    store_close(&stand.store);
+}
+
+TEST(test_log_with_free_pages_gives_allocated_space_to_a_checkpoint)
+{
+    small_disk_run(need_room_beside_a_long_log, NULL);
+}
+
 static void commit_on_a_full_disk(void *context)
 {
     bool is_small = *(const int *)context == 1;
