@@ -10,6 +10,7 @@ import itertools
 import math
 import os
 import random
+import subprocess
 import sys
 
 import pytest
@@ -23,6 +24,7 @@ from space_tests import bad_disks, take_all_space
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
 from lab.orders import order_checkpoint
+from lab.processes import running
 
 SIZES = (300, 1800, 3000, 8000, 20000, 100000, 400000, 1 << 20)
 PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
@@ -237,7 +239,8 @@ def test_deletes_make_room_for_values_of_any_size(place):
 
 @pytest.mark.parametrize("file", ["state/data.mdb", ".sorted"])
 def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place, file):
-    """The disk calls much space free. Deletes go on, and all is well again once the quota is raised."""
+    """The disk calls much space free. Deletes go on, a backup says why it waits, and all is well again once the quota
+    is raised."""
     disks = bad_disks(place)
     with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
         user = User(cluster, random.Random(1))
@@ -246,6 +249,10 @@ def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place, file):
         require("a checkpoint has failed" in cluster.log("s0.0"), "the log does not tell")
         cluster.wait_for("told", lambda status: "checkpoint_fails" in [each["problem"] for each in status["problems"]])
         user.delete(0.5)
-        disks.tell("s0.0")
+        with running(cluster.command("madkv-admin", "backup", place.path("early")), stderr=subprocess.PIPE) as backup:
+            said = backup.stderr.readline()
+            require(b"waiting for s0.0, which has no room for its checkpoint" in said, f"the backup says {said}")
+            disks.tell("s0.0")
+            require(backup.wait(PATIENCE_S) == 0, "the backup has failed")
         wait_until("told", lambda: "checkpoints succeed again" in cluster.log("s0.0"))
         user.prove_a_way_out(place.path("backup"))

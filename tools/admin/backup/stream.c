@@ -128,6 +128,19 @@ static wire_time rest_after(const struct stream *self, wire_time took, size_t by
     return self->pace.busy ? 3 * smr_pace_rest(&self->pace, took, bytes) : 0;
 }
 
+/* The giver reads the state from a checkpoint, so the backup waits until one succeeds. */
+static void tell_of_checkpoint(struct stream *self, struct span figures)
+{
+    struct wire_figure failing;
+    if (self->has_told || self->image.size > 0 ||
+        !wire_figure_find(figures, "checkpoint.failing", &failing) || failing.number == 0)
+        return;
+    self->has_told = true;
+    wire_say("waiting for s%u.%u, which has no room for its checkpoint: free some space on its "
+             "disk, or delete the newest pairs",
+             self->at.group, self->giver);
+}
+
 /* A giver that is cut off from its leader answers, but never reaches the slot of the state. */
 static void take_status(struct stream *self, wire_time now, const struct wire_message *m)
 {
@@ -136,6 +149,7 @@ static void take_status(struct stream *self, wire_time now, const struct wire_me
     struct wire_figure applied;
     if (client_sender_judge(giver, &m->sender, buf_span(m->payload)) != CLIENT_SENDER_MEANT)
         return;
+    tell_of_checkpoint(self, buf_span(m->payload));
     if (wire_figure_find(buf_span(m->payload), "applier.applied_slot", &applied)) {
         smr_pace_note(&self->pace, now, applied.number, 0);
         if (applied.number == self->applied && applied.number < self->at.snapshot)

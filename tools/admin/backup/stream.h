@@ -36,6 +36,7 @@ struct stream {
     wire_time working_at; /* when a STATUS last showed it at the state, or on its way there */
     wire_time look_at;    /* when to ask the giver for its STATUS again */
     wire_time looked_at;  /* when the open one of those requests was sent; 0: none is open */
+    bool has_told;        /* it has said that the giver's checkpoint fails */
 };
 
 /* Connects to the giver's client address. The caller has set incarnation, at, giver, file and
