@@ -505,7 +505,7 @@ static void need_room_beside_a_long_log(void *context)
         state_leave_free(0);
         free_for_checkpoint(5 * MB);
     }
-    ck_assert_uint_ge(stand.store->allocated, WIRE_SPARED_BYTES);
+    ck_assert_uint_ge(stand.store->allocated, (uint64_t)WIRE_SPARED_BYTES);
     for (wire_slot last = SLOTS; last < SLOTS + 1000; last += 20) {
         put_slots(last + 1, last + 20, 1);
         cut_log(last);
