@@ -227,6 +227,7 @@ def service(address, backer_path="none", args=(), before=()):
     """A whole service in one process; ended with SIGTERM, which has to end it well. `before`: as of Cluster."""
     with running([*before, *local.alone_command(address, backer_path), *args]) as process:
         yield process
+        local.wait_for_handler(process)
         require_ends_well(process, local.STOP_TIMEOUT_S)
 
 

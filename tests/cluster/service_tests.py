@@ -108,6 +108,15 @@ def test_server_is_process_1_of_a_container(place):
         require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM ended it with {process.returncode}")
 
 
+def test_node_that_was_just_started_ends_well(place):
+    """Also the last one, which is paused before it can have a handler, and gets SIGTERM when the cluster stops."""
+    with place.cluster(1, 1, 1) as cluster:
+        for _ in range(5):
+            require(cluster.terminate("s0.0") == EXIT_OK, "SIGTERM killed it")
+            cluster.restart("s0.0")
+        cluster.pause("s0.0")
+
+
 def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
     """What its lines forbid, the kernel refuses here as under systemd."""
     if (os.environ.get("MADKV_BUILD") or "rel") != "rel":

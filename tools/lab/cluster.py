@@ -91,6 +91,25 @@ def pause_child(pid):
     os.waitid(os.P_PID, pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
 
+def signal_group(process, number):
+    """Sends a signal to a node and its children, unless it has ended: its id may be another's by now."""
+    if process.returncode is None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, number)
+
+
+def wait_for_handler(process):
+    """Waits until a node that was just started has its handler of SIGTERM. Before that, the signal would kill it."""
+    deadline = time.monotonic() + STOP_TIMEOUT_S
+    while process.poll() is None and time.monotonic() < deadline:
+        with open(f"/proc/{process.pid}/status", encoding="utf-8", errors="replace") as status:
+            caught = next(int(line.split()[1], 16) for line in status if line.startswith("SigCgt:"))
+        if caught & 1 << signal.SIGTERM - 1:
+            return
+        process.send_signal(signal.SIGCONT)  # it may have been paused
+        time.sleep(POLL_INTERVAL_S)
+
+
 class Client:
     """A madkv-client that stays, driven through its stdin and stdout.
 
@@ -335,9 +354,11 @@ class Cluster:
     def _end_processes(self, graceful):
         running = {name: process for name, process in self._processes.items()
                    if process.poll() is None}
+        for process in running.values() if graceful else ():
+            wait_for_handler(process)
         for process in running.values():
-            os.killpg(process.pid, signal.SIGTERM if graceful else signal.SIGKILL)
-            os.killpg(process.pid, signal.SIGCONT)
+            signal_group(process, signal.SIGTERM if graceful else signal.SIGKILL)
+            signal_group(process, signal.SIGCONT)
         deadline = time.monotonic() + STOP_TIMEOUT_S
         for process in running.values():
             try:
@@ -416,9 +437,7 @@ class Cluster:
         """SIGKILL; returns once the process is gone."""
         self._ended.add(name)
         process = self._processes[name]
-        if process.returncode is None:   # else its id may be that of another process by now
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
+        signal_group(process, signal.SIGKILL)
         process.wait()
 
     def kill_all(self):
@@ -434,7 +453,8 @@ class Cluster:
         """SIGTERM; returns the exit status."""
         self._ended.add(name)
         process = self._processes[name]
-        os.killpg(process.pid, signal.SIGTERM)
+        wait_for_handler(process)
+        signal_group(process, signal.SIGTERM)
         return process.wait(timeout_s)
 
     def pause(self, name):

@@ -200,6 +200,6 @@ def test_redis_door_warns_at_each_start_if_it_is_open(place: Place) -> None:
         command = [local.program_path("madkv-redis"), "--server_addrs", address, "--listen", f"{host}:{port}", *flags]
         with service(address) as server, open(place.path("log"), "wb") as log, \
                 started(command, port, stderr=log, env={**SANITIZER_ENV, "MADKV_REDIS_PASSWORD": password}):
-            wait_listening(server, address, "the service does not listen")  # before that, SIGTERM would kill it
+            wait_listening(server, address, "the service does not listen")
         said = read(place.path("log"))
         require(said.count("open to the network") == count, f"at {host} with {flags} the log says {said}")

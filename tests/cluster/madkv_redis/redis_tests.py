@@ -102,7 +102,7 @@ def alone(place, *flags, **environment):
     """A service of one process, and madkv-redis before it; yields the port."""
     address = nobody()
     with service(address) as server, madkv_redis(place, "--server_addrs", address, *flags, **environment) as port:
-        wait_listening(server, address, "the service does not listen")  # before that, SIGTERM would kill it
+        wait_listening(server, address, "the service does not listen")
         yield port
 
 
