@@ -211,7 +211,7 @@ static void quiet_but_for_hedging(struct sim *sim)
     w->hunts_leaders = hunts_leaders;
 }
 
-/* Leaders' disks stall, one after the other, under calls that never end. */
+/* Leaders' disks stall, one after the other, under calls that last as long as the faults. */
 static void stalls(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
