@@ -152,7 +152,7 @@ def like_etcd(stores: Results) -> str:
     ours, theirs = stores["madkv-index"], stores["etcd"]
     return ("MadKV's leader answers reads under a lease, and asks no other replica. "
             "With `--reads index` it asks a majority, as etcd's does.\n"
-            f"It then answered {rounded(ours['c100']['tput'])} reads a second to 100 clients, and etcd "
+            f"MadKV then answered {rounded(ours['c100']['tput'])} reads a second to 100 clients, and etcd "
             f"{rounded(theirs['c100']['tput'])}; to one client, {rounded(ours['c1']['tput'])} and "
             f"{rounded(theirs['c1']['tput'])}.")
 
@@ -165,9 +165,11 @@ def headline(stores: Results) -> str:
             f"{encryption(stores)}\n"
             f"Of the updates, 99 % took at most {rounded(updates['p99_us'] / 1000)} ms, and the longest "
             f"{longest_ms(updates)} ms. Replicas and clients shared one machine and one disk.\n\n"
-            "The table divides MadKV's rate by that of each other store, so a ratio under 1 means that MadKV is "
-            "slower.\n\n| store | for a read, the server | MadKV at worst | MadKV at best |\n|---|---|---|---|\n" +
-            "\n".join(beside(stores, other) for other in PEERS) + f"\n\n{like_etcd(stores)}")
+            f"{like_etcd(stores)}\n\n"
+            "The table divides MadKV's rate, with the lease, by that of each other store. A ratio under 1 means that "
+            "MadKV is slower.\n\n"
+            "| store | for a read, the server | MadKV at worst | MadKV at best |\n|---|---|---|---|\n" +
+            "\n".join(beside(stores, other) for other in PEERS))
 
 
 def run_seconds(cell: Results) -> str:
