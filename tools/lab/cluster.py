@@ -98,14 +98,17 @@ def signal_group(process, number):
             os.killpg(process.pid, number)
 
 
+def catches(pid, number):
+    """Whether a process has a handler for that signal by now."""
+    with open(f"/proc/{pid}/status", encoding="utf-8", errors="replace") as status:
+        caught = next(line for line in status if line.startswith("SigCgt:"))
+    return int(caught.split()[1], 16) >> (number - 1) & 1 == 1
+
+
 def wait_for_handler(process):
     """Waits until a node that was just started has its handler of SIGTERM. Before that, the signal would kill it."""
     deadline = time.monotonic() + STOP_TIMEOUT_S
-    while process.poll() is None and time.monotonic() < deadline:
-        with open(f"/proc/{process.pid}/status", encoding="utf-8", errors="replace") as status:
-            caught = next(int(line.split()[1], 16) for line in status if line.startswith("SigCgt:"))
-        if caught & 1 << signal.SIGTERM - 1:
-            return
+    while process.poll() is None and not catches(process.pid, signal.SIGTERM) and time.monotonic() < deadline:
         process.send_signal(signal.SIGCONT)  # it may have been paused
         time.sleep(POLL_INTERVAL_S)
 
@@ -444,8 +447,7 @@ class Cluster:
         """SIGKILL every node, all before any is waited for."""
         self._ended.update(self.names)
         for process in self._processes.values():
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
+            signal_group(process, signal.SIGKILL)
         for process in self._processes.values():
             process.wait()
 
@@ -453,6 +455,8 @@ class Cluster:
         """SIGTERM; returns the exit status."""
         self._ended.add(name)
         process = self._processes[name]
+        if process.returncode is not None:
+            raise ClusterError(f"{name} had ended with status {process.returncode} before SIGTERM")
         wait_for_handler(process)
         signal_group(process, signal.SIGTERM)
         return process.wait(timeout_s)

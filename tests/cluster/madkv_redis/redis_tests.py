@@ -99,7 +99,7 @@ def choose_seed():
 
 @contextlib.contextmanager
 def alone(place, *flags, **environment):
-    """A service of one process, and madkv-redis before it; yields the port."""
+    """A service of one process, and madkv-redis before it; yields the port once both listen."""
     address = nobody()
     with service(address) as server, madkv_redis(place, "--server_addrs", address, *flags, **environment) as port:
         wait_listening(server, address, "the service does not listen")

@@ -22,6 +22,10 @@ import unittest
 import exposition
 import schema
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools"))
+from lab.cluster import catches  # pylint: disable=wrong-import-position
+
 MONITOR = None
 LIMIT_S = 4.0  # the longest any picture may take
 UNHEALTHY, USAGE, FAILED = 5, 2, 1
@@ -59,13 +63,6 @@ def wait_until(condition):
         if time.monotonic() > deadline:
             raise TimeoutError("it never came to that")
         time.sleep(PAUSE_S)
-
-
-def catches(pid, number):
-    """Whether a process has a handler for that signal by now."""
-    with open(f"/proc/{pid}/status", encoding="ascii") as file:
-        caught = next(line for line in file if line.startswith("SigCgt:"))
-    return int(caught.split()[1], 16) >> (number - 1) & 1 == 1
 
 
 def unread_bytes(pipe):
