@@ -218,7 +218,7 @@ static void ask_next(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static bool may_ask(const struct smr_fetch *self, wire_time now, wire_replica peer)
 {
-    return peer != self->self.replica && self->shunned[peer] <= now &&
+    return peer != self->self.replica && self->shunned[peer] <= now && self->busy_until[peer] <= now &&
            (self->without >> peer & 1) == 0;
 }
 
@@ -350,6 +350,8 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
         self->offered_at[denied->peer] = now;
         self->alternative = denied->peer;
         self->has_idle_offer |= !denied->busy && denied->peer != self->peer;
+        if (!denied->busy)
+            self->busy_until[denied->peer] = 0;
         if (self->state == SMR_FETCH_ASKING)
             self->deadline = wire_time_min(self->deadline, wire_time_max(now, leaves_at(self)));
     }
@@ -365,7 +367,7 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
         self->without |= 1u << denied->peer;
         self->alternative = denied->peer;
     } else {
-        shun(self, now, BUSY_FOR);
+        self->busy_until[self->peer] = now + BUSY_FOR;
     }
     ask_somebody(self, now, out);
 }

@@ -50,6 +50,7 @@ struct smr_fetch {
     wire_time wanted_until;     /* then it is not, unless it is said again */
     wire_replica peer;          /* asked, or asked last */
     wire_time shunned[WIRE_REPLICA_COUNT_MAX]; /* peers not to be asked before */
+    wire_time busy_until[WIRE_REPLICA_COUNT_MAX]; /* likewise for peers that have denied, but their next idle offer ends it */
     wire_time owes_since[WIRE_REPLICA_COUNT_MAX]; /* when a peer that was left was asked for a first piece; 0: it was not */
     wire_time piece_at;         /* when any piece came last, also a repeated one */
     wire_time asked;            /* the peer, for the piece that is wanted now or came last: when first */

@@ -13,6 +13,8 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
     ("fetch drops a slow peer's first piece", FETCH, "owes_since[peer] == 0", "owes_since[peer] >= 0", "unit-smr"),
     ("fetch waits for each dead peer anew", FETCH, "wire_time_max(self->alone_since, self->piece_at)",
      "wire_time_max(self->asked, self->piece_at)", "unit-smr"),
+    ("fetch ignores the offer of a peer that was busy", FETCH, "self->busy_until[denied->peer] = 0;",
+     "self->busy_until[denied->peer] += 0;", "unit-smr"),
     ("fetch counts an outage as work", FETCH, "self->repeats = 1;", "", "unit-smr"),
     ("fetch counts its own pause as work", FETCH, " && now <= self->repeat_at", "", "unit-smr"),
     ("fetch expects an outage again", FETCH, "wire_time_min(self->took, longest)", "self->took + 0 * longest",

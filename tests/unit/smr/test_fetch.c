@@ -88,6 +88,22 @@ TEST_LOOP(test_fetch_leaves_a_silent_peer_for_one_that_still_answers, 0, 2)
     ck_assert_uint_eq(fetch.peer, _i == 0 ? 2 : 3);
 }
 
+/* Replica 1 is busy, or has nothing new enough yet. All others are dead. */
+TEST_LOOP(test_fetch_returns_to_a_peer_that_has_denied_and_now_offers, 0, 2)
+{
+    fetch.replica_count = 5;
+    smr_fetch_denied(&fetch, 1,
+                     &FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                           .snapshot_denied = {.peer = 1, .newest = _i * SLOT, .busy = _i == 1}),
+                     &out);
+    ck_assert_uint_eq(fetch.peer, 2);
+    offer(1, 2);
+    while (counters.servers_given_up == 0)
+        smr_fetch_wake(&fetch, fetch.deadline, &out);
+    ck_assert_int_eq(fetch.state, SMR_FETCH_ASKING);
+    ck_assert_uint_eq(fetch.peer, 1);
+}
+
 /* Both peers have offered a snapshot, for which the disk had no room. */
 TEST_LOOP(test_state_that_has_become_as_new_as_the_snapshot_is_not_discarded, 0, 2)
 {
