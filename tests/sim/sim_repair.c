@@ -189,9 +189,11 @@ static void keep_first(struct sim *sim, const struct target *target)
     keep(sim, target, target->nodes[0]);
     if (!is_stranded(sim, target->nodes[0]))
         return;
+    struct sim_node *last = target->nodes[target->count - 1];
     for (int i = 0; i < target->count; i++)
         target->nodes[i]->is_suspect |= is_stranded(sim, target->nodes[i]);
-    keep(sim, target, target->nodes[target->count - 1]);
+    last->is_suspect = false; /* the checks follow the group by its right replicas */
+    keep(sim, target, last);
 }
 
 /* The first replicas stay right. The next one goes wrong, and the rest lose their states. Together
