@@ -87,16 +87,18 @@ static bool has_too_few_sessions(const struct sim *sim, const struct sim_cluster
 }
 
 /* A pause ends by log time, which stands still while proposers compete. Only the simulator's hasty
- * clients keep them competing although the leader answers. */
+ * clients keep them competing although the leader answers. They also open a session at each replica,
+ * and under the simulator's small bound the last of those ends the one that they use. */
 static bool has_hasty_clients(const struct sim *sim, const struct sim_cluster_group *group)
 {
+    const uint32_t bound = sim->weather.session_count_max;
     bool is_paused = false;
     for (int i = 0; i < group->replica_count; i++) {
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         is_paused |= node->alive && !node->is_unhealed && node->roles.applier.ops != NULL &&
                      smr_applier_is_paused(node->roles.applier);
     }
-    return is_paused && sim->weather.is_hasty;
+    return sim->weather.is_hasty && (is_paused || (bound > 0 && bound < group->plan.seats));
 }
 
 /* The absent replica may run an older version. Only a founder knows that the group is new. */
