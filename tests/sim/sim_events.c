@@ -100,6 +100,18 @@ bool sim_next(struct sim *sim, struct sim_event *event)
     return true;
 }
 
+bool sim_has_answer_under_way(const struct sim *sim, uint32_t from)
+{
+    const struct sim_heap *heap = &sim->heap;
+    for (size_t i = heap->has_hole; i < heap->count; i++) {
+        const struct sim_event *event = &heap->events[heap->keys[i].place];
+        if (event->kind == SIM_ARRIVE && event->letter.to == WIRE_ROLE_CONDUCTOR &&
+            event->from.group == from)
+            return true;
+    }
+    return false;
+}
+
 void sim_letter_free(struct sim_letter *letter)
 {
     buf_unref(&letter->head);

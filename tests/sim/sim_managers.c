@@ -205,6 +205,14 @@ static bool has_lost_orders(struct sim *sim, const struct wire_shape *rebuilt)
     return has_lost;
 }
 
+/* Returns true if a server may yet get a list of clients that the rebuild has not found. A real
+ * operator takes minutes, in which the connections of the lost managers end. */
+static bool may_get_lost_list(const struct sim *sim, const struct wire_access *found)
+{
+    return found->version < sim->access.version &&
+           sim_has_answer_under_way(sim, WIRE_GROUP_MANAGERS);
+}
+
 static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *map, uint32_t index,
                                         struct client_status *status)
 {
@@ -264,7 +272,7 @@ static void try_to_rebuild(struct sim *sim)
     if (is_rebuilt && !wire_table_equal(&out.shape.table, &sim->shape.table))
         sim_fail(sim,
                  "the rebuilt managers give hash slots to other partitions than the lost ones");
-    if (is_rebuilt && !has_lost_orders(sim, &out.shape)) {
+    if (is_rebuilt && !has_lost_orders(sim, &out.shape) && !may_get_lost_list(sim, &access)) {
         begin_anew(sim, &out);
         sim_access_rebuild(sim, access.version);
     } else if (out.problem[0] != '\0') {
