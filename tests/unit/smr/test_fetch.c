@@ -92,10 +92,11 @@ TEST_LOOP(test_fetch_leaves_a_silent_peer_for_one_that_still_answers, 0, 2)
 TEST_LOOP(test_fetch_returns_to_a_peer_that_has_denied_and_now_offers, 0, 2)
 {
     fetch.replica_count = 5;
-    smr_fetch_denied(&fetch, 1,
-                     &FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
-                           .snapshot_denied = {.peer = 1, .newest = _i * SLOT, .busy = _i == 1}),
-                     &out);
+    smr_fetch_denied(
+        &fetch, 1,
+        &FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+              .snapshot_denied = {.peer = 1, .newest = _i == 1 ? SLOT : 0, .busy = _i == 1}),
+        &out);
     ck_assert_uint_eq(fetch.peer, 2);
     offer(1, 2);
     while (counters.servers_given_up == 0)
