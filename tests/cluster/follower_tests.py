@@ -14,7 +14,7 @@ import pytest
 import releases
 from access_tests import cluster_with_copy, order
 from backup_tests import admin
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_STORAGE, run
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_STORAGE, EXIT_USAGE, run
 from home_tests import found_anew
 from keys_tests import make_keys
 from moment_tests import Follower, flip, now_ms, stamp, state_at
@@ -74,6 +74,21 @@ def test_month_is_kept_and_until_says_how_it_reads_one(place):
         require("keeps the last 31 days" in follower.said(), follower.said())
         done = run("madkv-admin", ["check", follower.path, "--until", "1M ago"])
         require("M is read as minutes" in done.stderr, done.stderr)
+
+
+def test_time_without_quotes_is_named_as_the_cause(place):
+    """A dump into a file named UTC is a valid command, so that one gets only a warning."""
+    path = place.path("missing")
+    for before, time_given, behind in ((["dump", "--backup", path], "Sun Jan 4 14:04:00 UTC 2026", []),
+                                       (["dump", "--backup", path], "2026-01-04 14:04", []),
+                                       (["check", path], "10m ago", []),
+                                       (["restore"], "2026-01-04T14:04 +02:00", [path])):
+        done = run("madkv-admin", [*before, "--until", *time_given.split(), *behind])
+        require(done.status == EXIT_USAGE and f"in quotes: '{time_given}'" in done.stderr, done.stderr)
+    for name, warns in ("UTC", True), ("pairs", False):
+        done = execute(["env", "-C", place.path(""), local.program_path("madkv-admin"), "dump", "--backup", path,
+                        "--until", "2026-01-04T14:04", name])
+        require(("put that in quotes" in done.stderr) == warns and path in done.stderr, done.stderr)
 
 
 def test_package_names_each_unit_that_an_upgrade_leaves_running():

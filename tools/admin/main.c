@@ -7,6 +7,7 @@
 
 #include "client/net/key.h"
 #include "tools/admin/admin.h"
+#include "tools/admin/follow/until.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -179,6 +180,7 @@ int main(int argc, char **argv)
     admin.program = describe(command);
     int first = wire_flags_parse(admin.program, argc, argv);
     int count = argc - first;
+    until_check_quotes(&admin, command, count, argv + first);
     if (count < command->argument_min || count > command->argument_max)
         wire_flags_fail(admin.program, NULL, count == 0 ? NULL : argv[argc - 1], "%s",
                         command->arguments[0] == '\0' ? "no argument" : command->arguments);

@@ -1,6 +1,7 @@
 #include "tools/admin/follow/until.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "tools/admin/follow/moments.h"
@@ -12,6 +13,8 @@
 #include "wire/cli/say.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
+
+enum { TYPED_BYTES = 128, TYPED_WORDS_MAX = 16 }; /* of a time, with the paths beside it */
 
 const char *until_given;
 
@@ -28,6 +31,37 @@ uint64_t until_take(const struct admin *admin)
         wire_warn("--until: M is read as minutes, so the time is %s; for a month, give '31d ago'",
                   when_text(time_ms, when));
     return time_ms;
+}
+
+/* Returns true if some arguments in a row go on with the flag's time, and writes all of it. */
+static bool join_time(int count, char **arguments, char whole[TYPED_BYTES])
+{
+    uint64_t time_ms;
+    for (int first = 0; first < count; first++) {
+        for (int end = count; end > first; end--) {
+            int size = snprintf(whole, TYPED_BYTES, "%s", until_given);
+            for (int i = first; i < end && size < TYPED_BYTES; i++)
+                size += snprintf(whole + size, (size_t)(TYPED_BYTES - size), " %s", arguments[i]);
+            if (size < TYPED_BYTES && arguments[end - 1][0] != '\0' &&
+                when_parse(whole, when_now_ms(), &time_ms) == NULL)
+                return true;
+        }
+    }
+    return false;
+}
+
+void until_check_quotes(const struct admin *admin, const struct admin_command *command, int count,
+                        char **arguments)
+{
+    char whole[TYPED_BYTES];
+    uint64_t time_ms;
+    if (until_given == NULL || count > TYPED_WORDS_MAX || !join_time(count, arguments, whole))
+        return;
+    if (count > command->argument_max || when_parse(until_given, when_now_ms(), &time_ms) != NULL)
+        wire_flags_fail(admin->program, "until", until_given, "the whole time in quotes: '%s'",
+                        whole);
+    wire_warn("--until: the time is '%s', and '%s' is a path; if you mean '%s', put that in quotes",
+              until_given, arguments[0], whole);
 }
 
 /* --- the replay ------------------------------------------------------------------------------- */

@@ -23,6 +23,11 @@ extern const char *until_given;
 /* Returns the time that the flag names, or 0. Ends the program on bad input. */
 uint64_t until_take(const struct admin *admin);
 
+/* Looks for the rest of an unquoted time among the command's arguments. If it finds one, it ends the
+ * program, or only warns if the command can also take those arguments as they are. */
+void until_check_quotes(const struct admin *admin, const struct admin_command *command, int count,
+                        char **arguments);
+
 /* As archive_open, for either kind of backup. until_ms 0 takes the newest moment. It says which
  * moment it has taken. */
 int until_open(const char *path, uint64_t until_ms, struct archive_place *place,
