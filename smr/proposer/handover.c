@@ -397,6 +397,7 @@ void hand_over_receive_succeed(struct proposer *self, wire_time now, const struc
     if (self->state != PROPOSER_FOLLOWING || !self->attached || !self->fit || self->leaving)
         return;
     electorate_see_round(self, m->succeed.ballot.round);
+    self->retired = m->succeed.ballot;
     self->counters.successions++;
     election_begin(self, now, out);
 }

@@ -15,6 +15,8 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
      "wire_time_max(self->asked, self->piece_at)", "unit-smr"),
     ("fetch ignores the offer of a peer that was busy", FETCH, "self->busy_until[denied->peer] = 0;",
      "self->busy_until[denied->peer] += 0;", "unit-smr"),
+    ("successor gives way to the leader that has left", "smr/proposer/handover.c",
+     "self->retired = m->succeed.ballot;", "", "unit-smr"),
     ("fetch counts an outage as work", FETCH, "self->repeats = 1;", "", "unit-smr"),
     ("fetch counts its own pause as work", FETCH, " && now <= self->repeat_at", "", "unit-smr"),
     ("fetch expects an outage again", FETCH, "wire_time_min(self->took, longest)", "self->took + 0 * longest",
