@@ -228,6 +228,13 @@ static bool is_founding_seat(const struct joiner *self)
     return self->plan.electorate.number == 0 && self->flags.replica < self->plan.electorate.voters;
 }
 
+/* A replica that starts late may have a vote already. An added one gets it once it has caught up. */
+static bool may_be_needed(const struct joiner *self)
+{
+    const uint8_t voters = wire_electorate_seats(&self->plan.electorate);
+    return is_in_chain(self) ? is_founding_seat(self) : self->flags.replica < voters;
+}
+
 static uint64_t features_of_peers(const struct joiner *self)
 {
     uint64_t features = 0;
@@ -245,11 +252,11 @@ static enum join_task ask_for_format(struct joiner *self)
     return self->asked == 0 ? take_birth(self) : then(self, JOIN_ASK_PEERS, hear_format);
 }
 
-/* Peers may be busy for a while, or out of reach at their ports for clients. A founder does not
- * wait, since its group may need it to begin. */
+/* Peers may be busy for a while, or out of reach at their ports for clients. A voter does not
+ * wait, since its group may need it for a majority. */
 static enum join_task hear_format(struct joiner *self)
 {
-    if (features_of_peers(self) == 0 && !is_founding_seat(self) &&
+    if (features_of_peers(self) == 0 && !may_be_needed(self) &&
         ++self->silent_rounds < SILENT_ROUNDS_MAX)
         return then(self, JOIN_PAUSE, ask_for_format);
     return catch_up(self);

@@ -130,21 +130,33 @@ TEST_LOOP(test_first_disk_takes_the_format_that_its_group_uses, 0, 3)
 
 TEST_LOOP(test_added_seat_waits_a_while_for_the_format_of_silent_peers, 0, 2)
 {
-    struct client_status *peer = &joiner.result.peers[1];
+    struct client_status *peer = &joiner.result.peers[0];
     const bool answers = _i == 0;
     int pauses = 0;
     begin(3, "d");
-    change = (struct wire_electorate){.number = 1, .voters = 3};
-    servers[4].birth = (struct wire_birth){1, 9};
+    joiner.flags.replica = 2;
+    change = (struct wire_electorate){.number = 1, .voters = 1};
+    servers[3].birth = (struct wire_birth){1, 9};
     while (run() == JOIN_PAUSE) {
         ck_assert_int_lt(++pauses, 30);
         if (answers && pauses == 10) {
-            peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
+            peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 0};
             wire_figure_number(&peer->figures, "applier.features", WIRE_FEATURES_KNOWN);
         }
     }
     ck_assert(joiner.state.admitted && pauses >= 10);
     ck_assert((joiner.identity.format == WIRE_RECORD_FORMAT_SORTED) == answers);
+}
+
+/* It starts late: the group is changing, or has changed. */
+TEST_LOOP(test_first_disk_of_a_voter_does_not_wait_for_the_format, 0, 2)
+{
+    begin(3, "d");
+    joiner.flags.replica = 2;
+    change = _i == 0 ? (struct wire_electorate){.number = 1, .voters = 1, .before = 3}
+                     : (struct wire_electorate){.number = 1, .voters = 3};
+    servers[3].birth = (struct wire_birth){1, 9};
+    ck_assert_int_eq(run(), JOIN_SERVE);
 }
 
 /* Any other empty directory may be a volume that was not mounted. */
