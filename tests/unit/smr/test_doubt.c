@@ -455,6 +455,16 @@ TEST(test_party_to_a_dispute_takes_a_snapshot_only_from_another_witness)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.is_stranded"), 0);
 }
 
+TEST_LOOP(test_log_is_not_cut_amid_a_dispute, 0, 2)
+{
+    begin_with(WIRE_PROTOCOL_MULTIPAXOS, (struct wire_marks){.opponents = _i == 0 ? 0 : 1U << 1});
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = CHOSEN, .saved = CHOSEN}));
+    feed(FROM(PROPOSER, 1, ACCEPT, .accept = {BALLOT(3, 1), .slot = HIGHEST + 1, .chosen = CHOSEN},
+              .payload = batch_of("x"))); /* a cut waits for a commit */
+    stand_settle(stand);
+    ck_assert((stand_figure(stand, "acceptor.cut_slot") > 0) == (_i == 0));
+}
+
 TEST(test_dispute_ends_when_the_peer_shows_the_same_state)
 {
     begin_with(WIRE_PROTOCOL_MULTIPAXOS, (struct wire_marks){.opponents = 1U << 1});
