@@ -6,6 +6,8 @@
 
 #define BEGINS (4 * WIRE_SECOND) /* chains have formed, and their managers may remove members */
 #define GIVES_WAY_WITHIN (5 * WIRE_SECOND)
+#define GIVES_WAY_AFTER_SAMPLE (7 * WIRE_SECOND / 2) /* the first one that meets a pause */
+#define NOTICED_WAIT (20 * WIRE_MS)                  /* of such a sample */
 
 static const char *const kind_words[SIM_SLOW_KINDS] = {"process", "role", "disk", "network"};
 static const char *const blamed_parts[SIM_SLOW_KINDS] = {"threads", "threads", "disk", "network"};
@@ -115,8 +117,10 @@ static void begin_scene(struct sim *sim)
     struct sim_slowness slowness = draw_slowness(sim, sim->faults_end);
     if (group->group == WIRE_GROUP_MANAGERS && slowness.kind == SIM_SLOW_DISK)
         slowness.kind = SIM_SLOW_PROCESS;
-    *scene = (struct sim_slow_scene){
-        .began = sim->now, .victim = -1, .allowed = sim_slow_count_changes(sim)};
+    *scene = (struct sim_slow_scene){.began = sim->now,
+                                     .due = sim->now + GIVES_WAY_WITHIN,
+                                     .victim = -1,
+                                     .allowed = sim_slow_count_changes(sim)};
     if (group->plan.seats < 3 || sim_chance(sim, 200)) {
         for (int i = 0; i < group->plan.seats; i++)
             make_slow(sim, &nodes[i], slowness);
@@ -148,13 +152,16 @@ static bool calls_itself_slow(const struct sim *sim, const struct sim_node *node
     return is_slow;
 }
 
-/* A replica samples its siblings four times a second. If one pauses for a quarter of the time, three
- * seconds of samples miss all its pauses in about one life of ten. */
-static wire_time gives_way_within(const struct sim_slowness *slow)
+/* A proposer samples its siblings at random, so any number of samples may miss their pauses. */
+void sim_slow_note_ping(struct sim *sim, const struct sim_node *node, enum wire_role to)
 {
-    bool is_seldom = slow->kind == SIM_SLOW_ROLE && slow->role != WIRE_ROLE_PROPOSER &&
-                     2 * slow->delay < slow->period;
-    return is_seldom ? GIVES_WAY_WITHIN * 3 / 2 : GIVES_WAY_WITHIN;
+    struct sim_slow_scene *scene = &sim->slow_scene;
+    const struct sim_slowness *slow = &node->slow_part;
+    if (scene->began == 0 || node->index != scene->victim || scene->has_met_pause ||
+        slow->kind != SIM_SLOW_ROLE || to != slow->role)
+        return;
+    scene->has_met_pause = (sim->now - slow->from) % slow->period + NOTICED_WAIT <= slow->delay;
+    scene->due = wire_time_max(scene->due, sim->now + GIVES_WAY_AFTER_SAMPLE);
 }
 
 static void judge_victim(const struct sim *sim, const struct sim_node *node)
@@ -181,7 +188,7 @@ bool sim_slow_look(struct sim *sim)
     }
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
-        if (i == scene->victim && sim->now >= scene->began + gives_way_within(&node->slow_part))
+        if (i == scene->victim && sim->now >= scene->due)
             judge_victim(sim, node);
         if (i != scene->victim && node->alive && calls_itself_slow(sim, node, NULL))
             sim_fail(sim, "node %d calls itself slow, and is no slower than its peers", i);

@@ -2,9 +2,9 @@
  * a disk, or a network card.
  *
  * In some lives nothing else goes wrong. There a replica that alone is slow has to name the right
- * part and give way within five seconds; but a chain keeps a member with a slow network. No other
- * replica may call itself slow, and no other change of leaders or members may happen, also if all
- * replicas of the group are slow alike. */
+ * part and give way within five seconds, or soon after the first sample that meets a role's pause;
+ * but a chain keeps a member with a slow network. No other replica may call itself slow, and no
+ * other change of leaders or members may happen, also if all replicas of the group are slow alike. */
 #ifndef MADKV_TESTS_SIM_SIM_SLOW_H
 #define MADKV_TESTS_SIM_SIM_SLOW_H
 
@@ -33,9 +33,11 @@ struct sim_slowness {
 
 /* Of a life in which nothing else goes wrong. */
 struct sim_slow_scene {
-    wire_time began;  /* 0: not yet */
-    int victim;       /* the node that alone is slow, or -1 */
-    uint64_t allowed; /* changes of all groups so far, and those that the victim may cause */
+    wire_time began;    /* 0: not yet */
+    wire_time due;      /* from then on the victim must have given way */
+    bool has_met_pause; /* a sample has waited for the victim's slow role */
+    int victim;         /* the node that alone is slow, or -1 */
+    uint64_t allowed;   /* changes of all groups so far, and those that the victim may cause */
 };
 
 /* Makes a part of the node slow until then. */
@@ -43,6 +45,8 @@ void sim_slow_strike(struct sim *sim, struct sim_node *node, wire_time until);
 /* Begins the scene once all groups are led, and then judges it. Call it ten times a second, until
  * it returns false. */
 bool sim_slow_look(struct sim *sim);
+/* The node's proposer sends that role of its own a PING. */
+void sim_slow_note_ping(struct sim *sim, const struct sim_node *node, enum wire_role to);
 /* Returns true if each group has a leader, or a whole chain. */
 bool sim_slow_is_settled(const struct sim *sim);
 /* Returns the sum of all groups' elections and epochs. */
