@@ -142,7 +142,7 @@ struct node {
     void *context;                                     /* of ZeroMQ */
     uint32_t group;                                    /* partition, or WIRE_GROUP_MANAGERS */
     wire_replica replica;                              /* own place in the group */
-    uint8_t replica_count;                             /* peers and this one, as the flags say */
+    uint8_t replica_count;                             /* peers and this one, as the flags say; `check` may correct it */
     uint8_t seats;                                     /* of its group: those that it asks while it joins, then all */
     const char *listen_flag;                           /* as in node_flags */
     struct wire_address listen;                        /* for clients */

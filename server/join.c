@@ -232,6 +232,7 @@ static enum join_task step(struct node *node)
     for (size_t i = 0; i < joiner.lines.count; i++)
         actor_say(&joiner.lines.effects[i]);
     smr_out_clear(&joiner.lines);
+    node->replica_count = joiner.flags.replica_count;
     node->seats = joiner.seats;
     node->is_unmanaged = joiner.is_unmanaged;
     if (joiner.listed != NULL)

@@ -107,12 +107,31 @@ static enum join_task hear_managers(struct joiner *self)
     return ask(self, JOIN_READ_SHAPE, NO_TIMEOUT, check_directory);
 }
 
+/* A directory that has seen no change of its group goes by the number in the flags. If they name the
+ * size that the operator has ordered since, the replica starts with its founding size, and learns of
+ * the change from its peers. Returns false if it refuses the flags. */
+static bool take_founding_size(struct joiner *self)
+{
+    const uint8_t founded = self->identity.replica_count, given = self->flags.replica_count;
+    if (self->identity.keepers != 0 || given == founded)
+        return true;
+    if (self->shape.orders == 0 || given != self->shape.wished_replicas || given == 1)
+        return !join_refuse(self, WIRE_EXIT_TOPOLOGY,
+                            "backer_path '%s' was founded with %u replicas; the flags say %u; give "
+                            "the same flags or another directory",
+                            join_path(self), founded, given);
+    self->seats = self->flags.replica_count = founded;
+    return true;
+}
+
 static enum join_task check_directory(struct joiner *self)
 {
     if (join_refuses_answer(self))
         return JOIN_REFUSE;
     self->is_unmanaged = self->result.error == WIRE_FAILED;
     take_shape(self);
+    if (!take_founding_size(self))
+        return JOIN_REFUSE;
     if (self->shape.map.cluster != 0 && join_refuses_flags(self, self->identity.cluster))
         return JOIN_REFUSE;
     if (self->listed == NULL)

@@ -61,7 +61,7 @@ enum join_task {
 struct join_flags {
     uint32_t partition;          /* --partition_id */
     wire_replica replica;        /* --replica_id */
-    uint8_t replica_count;       /* the peers and this one */
+    uint8_t replica_count;       /* the peers and this one; the joiner may correct it */
     enum wire_protocol protocol; /* --protocol */
     const char *backer_path;     /* NULL: memory only */
     bool accept_data_loss;       /* --accept_data_loss */

@@ -19,6 +19,8 @@ PROGRESS_MUTANTS = [(f"progress: {name}", *rest) for name, *rest in [
      "self->retired = m->succeed.ballot;", "", "unit-smr"),
     ("late voter waits for its peers' format", "server/joiner/joiner.c", "self->flags.replica < voters;",
      "is_founding_seat(self) && voters > 0;", "unit-joiner"),
+    ("replica that missed a change votes by its flags", "server/joiner/joiner.c",
+     "self->seats = self->flags.replica_count = founded;", "", "unit-joiner"),
     ("fetch counts an outage as work", FETCH, "self->repeats = 1;", "", "unit-smr"),
     ("fetch counts its own pause as work", FETCH, " && now <= self->repeat_at", "", "unit-smr"),
     ("fetch expects an outage again", FETCH, "wire_time_min(self->took, longest)", "self->took + 0 * longest",

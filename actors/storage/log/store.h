@@ -47,6 +47,7 @@ struct store_config {
      * last moment for a refusal that leaves it as it was. May end the process. NULL: there is nothing to check. */
     void (*check)(void *context, const struct wire_identity *found);
     void *check_context;    /* its first argument */
+    bool checks_size;       /* it judges another number of replicas, if the directory knows its cluster */
     uint64_t map_bytes;     /* 0: STORE_MAP_BYTES */
     uint64_t reserve_bytes; /* 0: STORE_RESERVE_BYTES */
     size_t journal_bytes;   /* of a new directory; 0: STORE_JOURNAL_BYTES */

@@ -266,7 +266,8 @@ static enum wire_error check_founding(struct opening *self, MDB_txn *txn, const 
         return WIRE_OK;
     if (found->topology != 0 && self_id->topology != 0 && found->topology != self_id->topology)
         return refuse_topology(self, txn);
-    if (found->replica_count != self_id->replica_count && self_id->keepers == 0)
+    bool is_left_to_check = self->config->checks_size && found->cluster != 0;
+    if (found->replica_count != self_id->replica_count && self_id->keepers == 0 && !is_left_to_check)
         return refuse(self, WIRE_USAGE,
                       "backer_path '%s' was founded with %u replicas; the flags say %u; give the "
                       "same flags or another directory",

@@ -52,7 +52,7 @@ static enum join_task run(void)
             result->plan.electorate = change;
         result->verdict = WIRE_MAP_OK;
         result->is_here = true;
-        if (task == JOIN_READ_SHAPE) {
+        if (task == JOIN_READ_SHAPE || task == JOIN_FIND_MANAGERS) {
             result->shape = shape;
             result->shape.map = (struct wire_map){0};
             wire_map_copy(&result->shape.map, &shape.map);
@@ -157,6 +157,21 @@ TEST_LOOP(test_first_disk_of_a_voter_does_not_wait_for_the_format, 0, 2)
                      : (struct wire_electorate){.number = 1, .voters = 3};
     servers[3].birth = (struct wire_birth){1, 9};
     ck_assert_int_eq(run(), JOIN_SERVE);
+}
+
+/* Its directory knows only the founding size, three. It goes on with that, or it would vote by a
+ * number that nobody has agreed on. */
+TEST_LOOP(test_flags_of_another_size_need_the_managers_order_of_that_size, 0, 3)
+{
+    begin(3, "d");
+    joiner.flags.replica_count = 5;
+    joiner.identity =
+        (struct wire_identity){.cluster = CLUSTER, .replica_count = 3, .birth = {1, 9}};
+    joiner.state.admitted = true;
+    shape.orders = _i > 0;
+    shape.wished_replicas = _i == 1 ? 7 : 5;
+    ck_assert_int_eq(run(), _i == 2 ? JOIN_SERVE : JOIN_REFUSE);
+    ck_assert_uint_eq(joiner.flags.replica_count, _i == 2 ? 3 : 5);
 }
 
 /* Any other empty directory may be a volume that was not mounted. */
