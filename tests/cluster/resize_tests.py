@@ -6,6 +6,8 @@ import shutil
 import subprocess
 from typing import Any
 
+import pytest
+
 import releases
 from backup_tests import dump
 from checkpoint_tests import SMALL, volume
@@ -159,26 +161,27 @@ def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directo
         require(dump(cluster.manager_addrs) == before.replace("STOP\n", "PUT zz 1\nSTOP\n"), "pairs have changed")
 
 
-def test_replica_takes_flags_of_the_new_size_before_its_group_has_grown(place: Place) -> None:
+@pytest.mark.parametrize("founded", [1, 3])
+def test_replica_takes_flags_of_the_new_size_before_its_group_has_grown(place: Place, founded: int) -> None:
     """Kubernetes gives all pods of a partition the same flags. Without an order those flags are refused."""
-    for founded, count in (1, 3), (3, 5):
-        with place.cluster(1, 1, founded) as cluster:
-            own = cluster.topology.flags("s0.0", cluster.data_path("s0.0"))
-            peers = [f"{local.HOST}:{cluster.topology.ports[name][1]}" for name in cluster.servers[1:]]
-            kill(cluster, "s0.0")
-            run("madkv-server", changed(own, peer_addrs=",".join([*peers, f"{local.HOST}:1", f"{local.HOST}:2"]))) \
-                .refused(EXIT_TOPOLOGY, f"founded with {founded} replicas; the flags say {count}")
-            come_back(cluster, "s0.0")
-            new = order(cluster, count)
-            peers += [f"{local.HOST}:{ports[1]}" for ports, _ in new.values()]
-            kill(cluster, "s0.0")
-            cluster.set_flags("s0.0", changed(own, peer_addrs=",".join(peers)))
-            cluster.restart("s0.0")
-            told = figures_of(cluster, "s0.0", "acceptor.voters")   # a chain begins its change at once
-            require((told.get("acceptor.voters_before") or told["acceptor.voters"]) == founded, "it counts by its flags")
-            start(cluster, new)
-            finish(cluster, count)
-            wait_until("grown", lambda: group_of(cluster)["can_lose"] >= count // 2)
+    count = founded + 2
+    with place.cluster(1, 1, founded) as cluster:
+        own = cluster.topology.flags("s0.0", cluster.data_path("s0.0"))
+        peers = [f"{local.HOST}:{cluster.topology.ports[name][1]}" for name in cluster.servers[1:]]
+        kill(cluster, "s0.0")
+        run("madkv-server", changed(own, peer_addrs=",".join([*peers, f"{local.HOST}:1", f"{local.HOST}:2"]))) \
+            .refused(EXIT_TOPOLOGY, f"founded with {founded} replicas; the flags say {count}")
+        come_back(cluster, "s0.0")
+        new = order(cluster, count)
+        peers += [f"{local.HOST}:{ports[1]}" for ports, _ in new.values()]
+        kill(cluster, "s0.0")
+        cluster.set_flags("s0.0", changed(own, peer_addrs=",".join(peers)))
+        cluster.restart("s0.0")
+        told = figures_of(cluster, "s0.0", "acceptor.voters")   # a chain begins its change at once
+        require((told.get("acceptor.voters_before") or told["acceptor.voters"]) == founded, "it counts by its flags")
+        start(cluster, new)
+        finish(cluster, count)
+        wait_until("grown", lambda: group_of(cluster)["can_lose"] >= count // 2)
 
 
 def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(place: Place) -> None:
