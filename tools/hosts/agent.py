@@ -232,7 +232,7 @@ class Host:
                for flag in ("api_listen", "man_listen", "p2p_listen")}
         topologies: dict[str, list[str]] = {}
         for name in names if request.get("reads_disks") else ():
-            if text := read(f"{self._directory(name)}/topology"):
+            if text := read_written(f"{self._directory(name)}/topology"):
                 topologies.setdefault(text, []).append(name)
         return {"nodes": {name: self._presence(name, running.get(name)) for name in names},
                 "topologies": list(topologies.items()),
@@ -278,7 +278,7 @@ class Host:
 
     def stored(self, request: Request) -> dict[str, str]:
         """The files in which a server keeps what the managers have told it."""
-        texts = {name: read(f"{self._directory(request['name'])}/{name}") for name in ("topology", "access")}
+        texts = {name: read_written(f"{self._directory(request['name'])}/{name}") for name in ("topology", "access")}
         return {name: text for name, text in texts.items() if text}
 
     def set_aside(self, request: Request) -> list[str]:
@@ -319,7 +319,7 @@ class Host:
 
     def _presence(self, name: str, process: tuple[int, str, dict[str, str]] | None) -> dict[str, Any]:
         directory = self._directory(name)
-        port = re.search("p2p_listen\0[^\0]*:([0-9]+)\0", read(f"{directory}/flags"))
+        port = re.search("p2p_listen\0[^\0]*:([0-9]+)\0", read_written(f"{directory}/flags"))
         is_blank = self._is_blank(directory)
         has_files = any(os.path.exists(f"{directory}/{file}") for file in ("data.mdb", REBUILT))
         found = {"has_data": has_files and not is_blank, "is_blank": is_blank,

@@ -75,4 +75,4 @@ def rebuild(stored: dict[str, str], managers: Places, lost: str) -> dict[str, st
             problem = f"{said[-1].partition(': ')[2]}; the managers' directories are untouched"
             refusal, server = programs.refusal_in(done.stdout)
             raise Outdated(problem, server) if refusal == programs.Refusal.NEWER_SERVER else Failure(problem)
-        return {name: agent.read(os.path.join(new, name)) for name in os.listdir(new)}
+        return {name: agent.read_written(os.path.join(new, name)) for name in os.listdir(new)}

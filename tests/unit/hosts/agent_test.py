@@ -13,6 +13,7 @@ import unittest.mock
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools", "hosts"))
 import agent  # pylint: disable=wrong-import-position
+import disks  # pylint: disable=wrong-import-position
 
 UNIT = "madkv-server@s0.1.service"
 OWN = "madkv-server s0.1: its last line"
@@ -69,6 +70,22 @@ class AgentTest(unittest.TestCase):
                 path.write_text("madkv-secret-one\n", encoding)
                 found.add((agent.digest(str(path)), *agent.secrets_in(folder)))
         self.assertEqual([len(each) for each in found], [2])
+
+    def test_files_of_nodes_keep_their_bytes_whatever_their_checksum_looks_like(self):
+        def admin_writes(command, **_):
+            os.mkdir(command[4])
+            pathlib.Path(command[4], "topology").write_bytes(pathlib.Path(command[3], "topology").read_bytes())
+            return subprocess.CompletedProcess(command, 0)
+        for head in (b"\3\0", b"\0\3", b"\xff\xfe", b"\xef\xbb\xbf"):
+            with self.subTest(head), tempfile.TemporaryDirectory() as folder, \
+                    unittest.mock.patch.object(disks.subprocess, "run", admin_writes), \
+                    unittest.mock.patch.object(disks.programs, "program_path"):
+                host, written = agent.Host.__new__(agent.Host), head + b"\xc4\r\n\0\xd8"
+                host.data = f"{folder}/"
+                os.mkdir(f"{folder}/s0.0")
+                pathlib.Path(folder, "s0.0", "topology").write_bytes(written)
+                host.prefill({"nodes": ["m.0"], "files": disks.rebuild(host.stored({"name": "s0.0"}), {}, "")})
+                self.assertEqual(pathlib.Path(folder, "m.0", "topology").read_bytes(), written)
 
 
 if __name__ == "__main__":
