@@ -513,6 +513,11 @@ void client_core_wake(struct client_core *core, wire_time now, struct client_out
     core_finish(core);
 }
 
+wire_time client_core_now(const struct client_core *core)
+{
+    return core->now;
+}
+
 wire_time client_core_deadline(const struct client_core *core)
 {
     if (core->closed)

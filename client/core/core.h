@@ -259,6 +259,8 @@ void client_core_shut_out(struct client_core *core, wire_time now, uint32_t grou
 void client_core_wake(struct client_core *core, wire_time now, struct client_out *out);
 /* When to wake it next; WIRE_NEVER if only an event can change anything. */
 wire_time client_core_deadline(const struct client_core *core);
+/* The time of its last event. No later event may have an earlier time. */
+wire_time client_core_now(const struct client_core *core);
 /* Ends every unfinished call (FAILED or UNKNOWN, reason CLOSED), drops every watch, and sends a CLOSE, once, for every
  * open session. From then on submit says 0 and answers are dropped. */
 void client_core_close(struct client_core *core, wire_time now, struct client_out *out);

@@ -370,9 +370,15 @@ static wire_time sync_cache(struct client_net *self, wire_time now)
     return now;
 }
 
+/* A caller may have read the clock before a call that has read it again. */
+static wire_time newest_time(const struct client_net *self, wire_time now)
+{
+    return wire_time_max(now, client_core_now(self->core));
+}
+
 uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call)
 {
-    return client_core_submit(self->core, sync_cache(self, now), call, &self->out);
+    return client_core_submit(self->core, sync_cache(self, newest_time(self, now)), call, &self->out);
 }
 
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
@@ -593,7 +599,7 @@ static bool rests(const struct peer *peer)
 
 void client_net_send(struct client_net *self, wire_time now)
 {
-    carry_out(self, now);
+    carry_out(self, newest_time(self, now));
     for (size_t i = 0; i < self->peer_count; i++) {
         if (self->peers[i]->link != NULL)
             client_link_flush(self->peers[i]->link);
@@ -654,7 +660,7 @@ void client_net_rouse(struct client_source *source)
 
 void client_net_work(struct client_net *self, wire_time now)
 {
-    while (work(self, now))
+    while (work(self, newest_time(self, now)))
         continue;
 }
 
