@@ -8,7 +8,7 @@ import re
 from containers.kubernetes_tests import follow_and_restore, rotate, timed_writes
 from containers.page_blocks import FILES, blocks_below
 from containers.runtime import USER, Container, Refused, Runtime, Spec, call
-from harness import TOOL_TIMEOUT_S
+from harness import EXIT_IDENTITY, TOOL_TIMEOUT_S
 from madkv_http.web import Web
 from madkv_redis.resp import Speaker
 from lab.checks import at_once, require, wait_until
@@ -52,8 +52,10 @@ class Compose(Runtime):
                                     dns_name="" if command else f"{name}.test"))
 
     def _stop(self, name):
+        """A follower ends by itself once a new cluster has the addresses, as in a restore."""
         if name in self.running:
-            require(self.running.pop(name).stop() == 0, f"{name} ended badly")
+            status = self.running.pop(name).stop()
+            require(status == 0 or (name, status) == ("follow", EXIT_IDENTITY), f"{name} ended with {status}")
 
     def _up(self, name, flags):
         service = self._file["services"][name]
