@@ -44,6 +44,12 @@ void smr_flow_note_chosen(struct smr_flow *self, wire_time now, wire_slot chosen
                          clamp(2 * self->window, 0, (size_t)WIRE_WINDOW_BYTES));
 }
 
+void smr_flow_fit_room(struct smr_flow *self, uint64_t value_bytes_max)
+{
+    if (value_bytes_max < self->window)
+        self->window = clamp((size_t)value_bytes_max, SMR_FLOW_WINDOW_MIN, self->window);
+}
+
 /* The oldest call stays first, so that none starves. */
 static void put_small_calls_first(struct smr_calls *queue)
 {

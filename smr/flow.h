@@ -34,6 +34,11 @@ void smr_flow_begin(struct smr_flow *self);
 void smr_flow_note_sent(struct smr_flow *self, wire_time now, wire_slot slot, size_t flight_bytes);
 /* All slots up to `chosen` are committed. delay: how long messages may wait behind batches. */
 void smr_flow_note_chosen(struct smr_flow *self, wire_time now, wire_slot chosen, wire_time delay);
+/* value_bytes_max: as smr_value_bytes_max returns it. Below the largest window it is about a
+ * quarter of the disk's spare room, or less (smr/applier/applier_room.c). The window may be no
+ * larger: writes take the disk twice, in the log and in their checkpoint, and more of them follow
+ * before the applier can refuse any. */
+void smr_flow_fit_room(struct smr_flow *self, uint64_t value_bytes_max);
 /* Call it before each batch is taken from the queue: it decides which calls go into the batch. */
 void smr_flow_choose_calls(const struct smr_flow *self, struct smr_calls *queue);
 

@@ -215,7 +215,9 @@ static void order(struct forwarder *self, wire_time now, struct smr_out *out)
 static void refuse_for_room(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     struct smr_calls refused = {0};
-    smr_calls_part(&self->submits, smr_value_bytes_max(&self->limit, self->full, now), &refused);
+    const uint64_t room = smr_value_bytes_max(&self->limit, self->full, now);
+    smr_flow_fit_room(&self->flow, room);
+    smr_calls_part(&self->submits, room, &refused);
     forwarder_refuse_all(self, &refused, WIRE_STATUS_FULL, out);
     smr_calls_free(&refused);
 }
@@ -362,9 +364,9 @@ void chain_slots_settle(struct forwarder *self, wire_time now, struct smr_out *o
         self->link_ready = true;
         chain_slots_link(self, out);
     }
-    refuse_for_room(self, now, out);
     /* All links of the chain carry bytes at once. */
     smr_flow_note_chosen(&self->flow, now, self->acked, SMR_FLOW_DELAY * self->view.count / 2);
+    refuse_for_room(self, now, out);
     while (forwarder_is_head(self) && may_order(self))
         order(self, now, out);
     if (forwarder_is_tail(self) && forwarder_vouches(self) && self->acked > self->told_acked)

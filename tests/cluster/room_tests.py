@@ -203,6 +203,21 @@ def test_crash_right_after_a_checkpoint_costs_no_snapshot(place, protocol):
             assert [figure(cluster, name, "acceptor.jumps") for name in cluster.servers] == [0] * 3
 
 
+@pytest.mark.parametrize("protocol, replicas", [*((protocol, 3) for protocol in PROTOCOLS), ("multipaxos", 1)])
+@pytest.mark.parametrize("size", [4000, 1000000])
+def test_burst_on_a_nearly_full_disk_is_saved(place, protocol, replicas, size):
+    """Writes in flight take the disk twice, in the log and in their checkpoint."""
+    with place.cluster(1, 1, replicas, protocol=protocol) as cluster, \
+            on_small_disks(cluster, cluster.servers, "size=100m,mode=700"):
+        user = User(cluster, random.Random(1))
+        for number in range(22):  # the window grows meanwhile
+            user.patient.put(f"early/{number}", bytes(CHECK_BYTES))
+        user.fill(size, depth=64)
+        user.require_pairs()
+        for name in cluster.servers:
+            require("checkpoint has failed" not in cluster.log(name), f"{name} has accepted what it could not save")
+
+
 def test_gaps_take_the_values_that_fit_them(place):
     """After deletes a full LMDB takes values like the deleted ones again, and refuses larger ones. `status` warns."""
     with place.cluster(1, 1, 1, server_args=SMALL, env=IN_LMDB) as cluster, \

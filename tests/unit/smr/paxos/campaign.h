@@ -38,6 +38,8 @@ void assert_accepts(struct stand *stand, wire_slot slot, const char *text);
 void campaign_submit(struct stand *stand, uint64_t tag, const char *text);
 /* One that is ordered also while disks are full. */
 void campaign_submit_freeing(struct stand *stand, uint64_t tag, const char *text);
+/* Submits 4 MB of commands, and returns how many bytes the role orders before any answer. */
+size_t campaign_submit_burst(struct stand *stand);
 void campaign_read(struct stand *stand, uint64_t tag);
 
 #endif
