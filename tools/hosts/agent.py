@@ -164,7 +164,7 @@ def start_time(pid: int) -> int | None:
     """Returns when a process started, in clock ticks since boot, or None if it has ended. It has closed its files
     only when all its threads have ended."""
     with contextlib.suppress(OSError):
-        fields = read(f"/proc/{pid}/stat").rpartition(")")[2].split()
+        fields = read_written(f"/proc/{pid}/stat").rpartition(")")[2].split()
         if fields and (fields[0] not in "ZX" or os.listdir(f"/proc/{pid}/task") != [str(pid)]):
             return int(fields[19])
     return None
@@ -188,7 +188,8 @@ def end(pids: dict[str, int], is_gentle: bool = True) -> list[str]:
 
 
 def listening_ports() -> set[int]:
-    rows = [line.split() for name in ("tcp", "tcp6") for line in read(f"/proc/net/{name}").splitlines()[1:]]
+    rows = [line.split() for name in ("tcp", "tcp6")
+            for line in read_written(f"/proc/net/{name}").splitlines()[1:]]
     return {int(row[1].rpartition(":")[2], 16) for row in rows if row[3] == LISTENS}
 
 
