@@ -14,6 +14,7 @@ VALUE_BYTES = 10000
 PAIRS = 1000
 AT_ONCE = 10
 NO_ROOM = "the target has no room on its disks"
+SOURCES_DISK = "size=72m,mode=700"  # a full log takes writes again with 10 MB more room, which the move has to free
 TARGETS_DISK = "size=24m,mode=700"  # a server starts there, but half of the pairs do not fit beside its reserves
 
 
@@ -46,7 +47,7 @@ def test_move_waits_for_room_at_its_target_and_says_so(place: Place) -> None:
 
 def test_move_takes_slots_from_a_full_partition(place: Place) -> None:
     """The steps of a move and the purge need no room, so a partition that refuses writes can get some."""
-    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]):
+    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"], SOURCES_DISK):
         taken = 0
         while "little room left on the disk" not in cluster.log("s0.0"):
             taken += AT_ONCE * is_taken(cluster, [f"pair{taken + number}" for number in range(AT_ONCE)])
