@@ -606,8 +606,8 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     }
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
-    if (self->at.snapshot != 0)
-        self->left_after[silent] = now - self->asked;
+    if (self->at.snapshot != 0) /* if the first offer came late, the rest of the wait was this replica's own outage */
+        self->left_after[silent] = leaves_at(self) - self->asked;
     self->owes_since[silent] = self->at.snapshot == 0 ? self->asked : 0;
     shun(self, now, BUSY_FOR);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */

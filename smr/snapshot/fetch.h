@@ -71,7 +71,7 @@ struct smr_fetch {
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */
-    wire_time left_after[WIRE_REPLICA_COUNT_MAX]; /* how long it waited for a peer that it left amid a snapshot; 0: a piece came since */
+    wire_time left_after[WIRE_REPLICA_COUNT_MAX]; /* the time that it allowed a peer which it left amid a snapshot; 0: a piece came since */
     wire_time least_wait[WIRE_REPLICA_COUNT_MAX]; /* for a piece of a peer that was only slow, until the next install */
     wire_time deadline;         /* the next thing to do; WIRE_NEVER: none */
 

@@ -88,6 +88,22 @@ TEST_LOOP(test_fetch_leaves_a_silent_peer_for_one_that_still_answers, 0, 2)
     ck_assert_uint_eq(fetch.peer, _i == 0 ? 2 : 3);
 }
 
+/* No peer reaches the fetch for five seconds. Then an offer arrives just before the piece. */
+TEST(test_own_outage_does_not_count_as_the_slowness_of_a_peer)
+{
+    fetch.at.snapshot = SLOT;
+    while (counters.servers_given_up == 0) {
+        const wire_time now = fetch.deadline;
+        want(now);
+        if (now >= 5 * WIRE_SECOND)
+            offer(2, now);
+        smr_fetch_wake(&fetch, now, &out);
+    }
+    smr_fetch_take(&fetch, fetch.asked + 1,
+                   &FROM(ACCEPTOR, 0, SNAPSHOT, .snapshot = {.peer = 1, .snapshot = SLOT}), &out);
+    ck_assert_int_eq(fetch.least_wait[1], 2 * fetch.timing.piece);
+}
+
 /* Replica 1 is busy, or has nothing new enough yet. All others are dead. */
 TEST_LOOP(test_fetch_returns_to_a_peer_that_has_denied_and_now_offers, 0, 2)
 {
