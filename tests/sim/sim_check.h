@@ -106,6 +106,8 @@ void sim_check_durable(struct sim *sim, struct sim_node *node);
 bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
 /* A commit of that node begins to stall. */
 void sim_check_note_stall(const struct sim *sim, struct sim_node *node);
+/* A client sends to a replica of the group. */
+void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group);
 /* Long after a commit of that leader began to stall: is its group served again? */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node);
 /* Long after that leader died, then: does another one lead? */

@@ -66,6 +66,19 @@ static bool others_could_elect(const struct sim *sim, const struct sim_node *nod
     return voters > group->replica_count / 2;
 }
 
+/* A group without calls rests, and needs longer to notice a stalled disk (smr/lag/lag.h). No call waits meanwhile. */
+static bool lacks_calls(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    return group->called_at == 0 || sim->now - group->called_at > 3 * WIRE_SECOND;
+}
+
+void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group)
+{
+    if (lacks_calls(sim, group))
+        group->woken_at = sim->now;
+    group->called_at = sim->now;
+}
+
 /* Runs three of the shortest election timeouts after a leader's commit began to stall, and with QuePaxa the time of four wins
  * later. If nothing else is wrong, another replica must lead by then, and more slots must be applied. */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node)
@@ -75,9 +88,8 @@ void sim_check_resumed(struct sim *sim, const struct sim_node *node)
         return; /* the disk is well again, or too many lost theirs */
     if (!others_could_elect(sim, node))
         return;
-    if (group->protocol == WIRE_PROTOCOL_QUEPAXA &&
-        sim->now - group->called_at > 3 * sim->weather.timing.silence_min)
-        return; /* it has no election timeout, and without calls it measures slowly (smr/lag/lag.h) */
+    if (lacks_calls(sim, group) || sim->now - group->woken_at < 3 * sim->weather.timing.silence_min)
+        return; /* it has rested since the stall began */
     if (sim_node_leads(node) || !sim_check_has_leader(sim, group))
         sim_fail(sim, "node %d: its disk stalls, and nobody else leads in time", node->index);
     if (group->agreement.applied <= node->applied_then)

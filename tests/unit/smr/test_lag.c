@@ -627,6 +627,20 @@ TEST(test_leader_whose_disk_stalls_hands_over_and_leaves_no_call_waiting)
     ck_assert_uint_eq(smr_proposer_counters(stand->role)->stalls, 1);
 }
 
+/* The first call comes 0 to 9 s after the stall. */
+TEST_LOOP(test_resting_leader_whose_disk_stalls_hands_over_soon_after_the_first_call, 0, 10)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    rest();
+    world.is_stuck = true;
+    live(_i * WIRE_SECOND);
+    world.lacks_calls = false;
+    live(5 * WIRE_SECOND / 2);
+    ck_assert(!sent.api.leading);
+    ck_assert_uint_ne(sent.successor, WIRE_NO_REPLICA);
+}
+
 TEST(test_slow_leader_stays_while_its_followers_are_slow_too)
 {
     const struct smr_config config = config_of(SMR_READS_LEASE);
