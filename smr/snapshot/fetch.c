@@ -595,7 +595,8 @@ static unsigned living_offers(const struct smr_fetch *self)
 
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    if (now < leaves_at(self)) {
+    wire_time allowed_until = leaves_at(self);
+    if (now < allowed_until) {
         if (now >= self->repeat_at) {
             self->repeats++;
             send_ask(self, now, out);
@@ -607,7 +608,7 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
     if (self->at.snapshot != 0) /* if the first offer came late, the rest of the wait was this replica's own outage */
-        self->left_after[silent] = leaves_at(self) - self->asked;
+        self->left_after[silent] = allowed_until - self->asked;
     self->owes_since[silent] = self->at.snapshot == 0 ? self->asked : 0;
     shun(self, now, BUSY_FOR);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */

@@ -1045,7 +1045,7 @@ MUTANTS = [
      "self->counters->fetches_restarted += ",
      "self->least_wait[1] = self->least_wait[2] = 4 * WIRE_SECOND; self->counters->fetches_restarted += ", "unit-smr"),
     ("slow peers never given more time", "smr/snapshot/fetch.c", "2 * self->left_after[peer]", "0", "unit-smr"),
-    ("own outage counted as a peer's slowness", "smr/snapshot/fetch.c", "leaves_at(self) - self->asked", "now - self->asked", "unit-smr"),
+    ("own outage counted as a peer's slowness", "smr/snapshot/fetch.c", "allowed_until - self->asked", "now - self->asked", "unit-smr"),
     ("only voter lends its lease", "smr/proposer/spread.c",
      "self->spreads && !electorate_is_alone(self);", "self->spreads;", "unit-smr"),
     ("scan forgets moved slots when it asks plainly", "client/core/core_scan.c",
