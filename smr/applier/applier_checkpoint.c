@@ -161,8 +161,8 @@ static void say_outcome(const struct applier *self, struct smr_out *out)
         smr_out_say(out, false, "checkpoints succeed again");
     else
         smr_out_warn(out, "a checkpoint has failed: the disk, its quota or the state's file is "
-                          "full; this replica "
-                          "tries again each second; free some space, or delete the newest pairs");
+                          "full; this replica tries again each second; free some space, or delete "
+                          "the newest pairs while it can still store the deletes");
 }
 
 void applier_receive_checkpointed(struct applier *self, wire_time now,

@@ -71,7 +71,7 @@
     X(TOO_OLD, "too_old", true, replica_is_too_old,                                                \
       "upgrade it to the version of the others, and restart it")                                   \
     X(CHECKPOINT_FAILS, "checkpoint_fails", true, replica_cannot_save,                             \
-      "free space on its disk or raise its quota; else delete the newest pairs")                   \
+      "free space on its disk, raise its quota, or give it a larger disk")                         \
     X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
       "delete pairs, add a partition, or free space on its disk; it continues")                    \
     X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
