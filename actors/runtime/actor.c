@@ -309,6 +309,9 @@ static void tell_people_of_room(struct actor *self, wire_time now, enum smr_room
     bool begins = before == SMR_ROOM_ENOUGH && self->room == SMR_ROOM_LITTLE, ends = self->room == SMR_ROOM_ENOUGH;
     if (ends)
         wire_say("%s: there is room on the disk again", self->role.ops->name);
+    else if (before == SMR_ROOM_NONE)
+        wire_say("%s: this replica votes and stores again, but has little room left, and still refuses writes",
+                 self->role.ops->name);
     if (begins)
         wire_warn("%s: little room left on the disk: this replica refuses writes until there is more; free "
                   "some space, and it continues",
