@@ -24,7 +24,7 @@
     "  madkv-client txn               one transaction from stdin: committed and its answers, or not_committed\n"        \
     "  madkv-client lock k -- CMD...  runs the command while it holds the lock k; $MADKV_FENCE is the fencing token\n"  \
     "  madkv-client lease k v -- CMD  keeps k at v while the command runs, and then removes it\n"                       \
-    "  madkv-client holders k         a line for each holder of the lock k; an empty one while it has none\n"           \
+    "  madkv-client holders k         watches the lock k: a line for each holder; an empty one while it has none\n"     \
     "  madkv-client dump [FILE]       all pairs as text, complete if its last line is STOP\n"                            \
     "  madkv-client load [FILE]       puts what such a text says\n"                                                     \
     "  A dash for v or new: the value comes from stdin. After -- a word may begin with a dash.\n"
