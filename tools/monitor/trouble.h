@@ -35,7 +35,7 @@
     X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
       "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
-      "delete pairs, add a partition, or free space on these disks; it continues")                 \
+      "free space on these disks; while a majority votes, deletes or a new partition help too")    \
     X(OTHER_KEY, "other_key", true, replica_has_other_key,                                         \
       "give all nodes the same cluster.key, and restart those that had another one")               \
     X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
@@ -73,7 +73,7 @@
     X(CHECKPOINT_FAILS, "checkpoint_fails", true, replica_cannot_save,                             \
       "free space on its disk, raise its quota, or give it a larger disk")                         \
     X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
-      "delete pairs, add a partition, or free space on its disk; it continues")                    \
+      "free space on its disk; while it keeps up, deletes or a new partition help too")            \
     X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
       "start the others of its group; its log says what it waits for")                             \
     X(STATE_LOST, "state_lost", true, replica_lost_state,                                          \
