@@ -36,10 +36,14 @@ TAIL_MB = 128             # for a replica that catches up by it
 
 
 def volume(cluster, value_bytes=VALUE_BYTES, records=RECORDS, more=()):
-    """Overwrites records as fast as it goes until the block ends. `more`: flags of madkv-bench."""
-    return running(cluster.command("madkv-bench", "--workload", "w", "--clients", "16", "--pipeline", "16",
-                                   "--value_size", str(value_bytes), "--records", str(records), "--seconds", "600",
-                                   "--json", *more))
+    """Overwrites records as fast as it goes until the block ends. `more`: flags of madkv-bench.
+
+    madkv-bench ends with 1 after 10 s without an answer, and a restart on a busy machine can take longer. So a shell
+    starts it again."""
+    again = ["sh", "-c", 'while setpriv --pdeathsig KILL -- "$@"; [ $? = 1 ]; do :; done', "volume"]
+    return running(again + cluster.command("madkv-bench", "--workload", "w", "--clients", "16", "--pipeline", "16",
+                                           "--value_size", str(value_bytes), "--records", str(records),
+                                           "--seconds", "600", "--json", *more))
 
 
 def figures(cluster, names=SERVERS):
