@@ -7,14 +7,18 @@ import pytest
 
 from harness import EXIT_OK, run, say
 from nodes import come_back
+from space_tests import bad_disks
 from lab import cluster as local
-from lab.checks import Place, figure, hold, kill, require, wait_level, wait_until
+from lab.checks import Place, figure, followers, hold, kill, require, wait_level, wait_until
 
 LIFE_S = 1.0
 LATE_S = 30.0    # a slow machine under sanitizers, with an election amid it
 IDLE_S = 2.0     # in which the tick would come four times
 SHORT_S = 0.15   # a life that is over long before ...
 TICK_S = 0.5     # ... the first tick after its beginning
+OUTAGE_S = 4.0   # without a leader, or without room
+LONG_S = 7.0     # a TTL that outlasts such an outage and a restart
+COUNTED_S = 2.0  # of an outage at most: a second each for the batch in flight and the next one
 
 
 def put_for(cluster: local.Cluster, key: str, value: str, life_s: float) -> float:
@@ -80,6 +84,42 @@ def test_ttl_through_a_failover(place: Place, protocol: str) -> None:
         wait_until("swept everywhere", lambda: expiring(cluster) == [1, 1, 1], LATE_S)
         require(client.call("GET long") == ["GET long v"], "a pair went long before its time")
         cluster.wait_healthy()
+
+
+def require_paused(cluster: local.Cluster, key: str, began: float) -> None:
+    """Waits until a key with a TTL of LONG_S is gone, which the outage must have delayed."""
+    client = cluster.client()
+    wait_until(f"rid of {key}", lambda: client.call(f"GET {key}") == [f"GET {key} null"], LATE_S)
+    took_s = time.monotonic() - began
+    require(took_s >= LONG_S + OUTAGE_S - COUNTED_S, f"{key} was gone after {took_s:.3f} s")
+
+
+@pytest.mark.parametrize("protocol", ["multipaxos", "quepaxa"])
+def test_ttl_pauses_while_no_replica_leads(place: Place, protocol: str) -> None:
+    with place.cluster(managers=1, protocol=protocol) as cluster:
+        victims = [cluster.leader("s0"), followers(cluster, "s0")[0]]
+        began = put_for(cluster, "k", "v", LONG_S)
+        kill(cluster, *victims)
+        hold(OUTAGE_S)
+        come_back(cluster, *victims)
+        require_paused(cluster, "k", began)
+
+
+def test_ttl_pauses_while_no_majority_can_store(place: Place) -> None:
+    """The leader has room, and goes on leading."""
+    disks = bad_disks(place)
+    with place.cluster(managers=1, disks=disks) as cluster:
+        cluster.client().call("PUT padding " + "x" * 10_000)  # the shim refuses no write to a file's first 8 KB
+        wait_level(cluster, "s0")
+        full = followers(cluster, "s0", 2)
+        began = put_for(cluster, "k", "v", LONG_S)
+        for name in full:
+            disks.tell(name, "write fail=ENOSPC")
+        wait_until("full", lambda: all("no room left on the disk" in cluster.log(name) for name in full))
+        hold(OUTAGE_S)
+        for name in full:
+            disks.tell(name)
+        require_paused(cluster, "k", began)
 
 
 def sees_end_before_tick(cluster: local.Cluster, client: local.Client, call: str, gone: list[str]) -> bool:
