@@ -356,9 +356,13 @@ exec {ninja} -n -v "$@" >{place.path("commands")}
 
 def test_module_alone_lists_its_recipes(_place):
     """As the course's own template does; nothing is started."""
-    for module, recipe in (("p1", "testcase"), ("p2", "bench"), ("p3", "demo1"), ("cluster", "plan"), ("utils", "ycsb")):
-        done = recipes.run(module)
-        require(done.status == EXIT_OK and re.search(rf"^ +{recipe}\b", done.stdout, re.M), f"{module}: {done.stdout}")
+    for module, recipe in (("p1", "testcase num server"), ("p2", "server id manager api_port backer_path"),
+                           ("p3", "demo1"), ("cluster", "plan file form"), ("utils", "ycsb")):
+        listed = recipes.run(module).succeeded()
+        require(re.search(rf"^ +{recipe}\b", listed, re.M), f"{module}: {listed}")
+        names = r"^    ([a-z][\w-]*)"
+        whole = recipes.run("--list", module).succeeded()
+        require(re.findall(names, listed, re.M) == re.findall(names, whole, re.M), f"{module} lacks a recipe: {listed}")
 
 
 def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):

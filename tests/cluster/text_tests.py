@@ -85,7 +85,8 @@ def test_overview_of_recipes_and_each_help_fit_100_columns(_place):
     commands += [tool(name, "--help") for name in ("cluster", "hosts/remote", "torment", "costs/run", "bench/publish")]
     commands += [[os.path.join(local.ROOT, path), "--help"]
                  for path in ("tests/run", "tools/deps", "tools/build", "tools/bootstrap", ".ci/nightly")]
-    for said in (listed, *(execute(command).succeeded() for command in commands)):
+    commands += [[recipes.just(), module] for module in ("p1", "p2", "p3", "cluster", "utils")]
+    for said in (listed, *(execute(command, cwd=local.ROOT).succeeded() for command in commands)):
         require(not (wide := [line for line in said.splitlines() if len(line) > 100]), f"too wide: {wide}")
 
 

@@ -8,7 +8,7 @@ root := quote(justfile_directory())
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list cluster
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list cluster | ./overview cluster
 
 # make the cluster as the file says: show the plan, ask once, carry it out (--dry_run, --yes, --found)
 [no-exit-message]

@@ -6,7 +6,7 @@ project := 'p1'
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p1
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p1 | ./overview p1
 
 # run the server in the foreground
 [no-exit-message]

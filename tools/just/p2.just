@@ -6,7 +6,7 @@ project := 'p2'
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p2
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p2 | ./overview p2
 
 # run the manager in the foreground; it keeps nothing on disk
 [no-exit-message]

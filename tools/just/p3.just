@@ -6,7 +6,7 @@ project := 'p3'
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p3
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list p3 | ./overview p3
 
 # run one manager replica in the foreground
 [no-exit-message]

@@ -7,7 +7,7 @@ root := quote(justfile_directory())
 
 [private]
 default:
-    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list utils
+    @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list utils | ./overview utils
 
 # build the programs: rel (release), in .build/rel, which all recipes run; or dev (debug), in .build/debug
 [no-exit-message]
