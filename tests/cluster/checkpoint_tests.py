@@ -40,7 +40,7 @@ def volume(cluster, value_bytes=VALUE_BYTES, records=RECORDS, more=()):
 
     madkv-bench ends with 1 after 10 s without an answer, and a restart on a busy machine can take longer. So a shell
     starts it again."""
-    again = ["sh", "-c", 'while setpriv --pdeathsig KILL -- "$@"; [ $? = 1 ]; do :; done', "volume"]
+    again = ["sh", "-c", 'while "$@"; [ $? = 1 ]; do :; done', "volume", *local.with_parent([])]
     return running(again + cluster.command("madkv-bench", "--workload", "w", "--clients", "16", "--pipeline", "16",
                                            "--value_size", str(value_bytes), "--records", str(records),
                                            "--seconds", "600", "--json", *more))
