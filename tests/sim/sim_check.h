@@ -104,6 +104,12 @@ void sim_check_shown(struct sim *sim, struct sim_node *node, struct sim_progress
 void sim_check_durable(struct sim *sim, struct sim_node *node);
 /* One that leads in the ballot a majority is bound to. */
 bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
+/* How long a group may take to replace a dead leader, if nothing else is wrong. */
+wire_time sim_check_leaderless_max(const struct sim *sim);
+/* How long a group that clients call may take to replace a leader whose commit stalls. */
+wire_time sim_check_stalled_max(const struct sim *sim);
+/* What is left of that time, counted from the call that woke the group. A resting group has all of it. */
+wire_time sim_check_time_to_resume(const struct sim *sim, const struct sim_cluster_group *group);
 /* A commit of that node begins to stall. */
 void sim_check_note_stall(const struct sim *sim, struct sim_node *node);
 /* A client sends to a replica of the group. */

@@ -37,6 +37,25 @@ bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group 
     return false;
 }
 
+/* QuePaxa decides slots without a leader, until a replica has won four in a row, with three round trips each. */
+static wire_time wins_max(const struct sim *sim)
+{
+    return sim->quepaxa ? 2 * (sim->weather.distance + sim->weather.delay_max) * 4 * 3 : 0;
+}
+
+/* Followers bear a silence of silence_max at most, and a first campaign may come to nothing. In Raft it may split the
+ * votes, and takes its time. */
+wire_time sim_check_leaderless_max(const struct sim *sim)
+{
+    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask +
+           wins_max(sim);
+}
+
+wire_time sim_check_stalled_max(const struct sim *sim)
+{
+    return 3 * sim->weather.timing.silence_min + wins_max(sim);
+}
+
 /* Records what sim_check_resumed compares with. */
 void sim_check_note_stall(const struct sim *sim, struct sim_node *node)
 {
@@ -79,8 +98,13 @@ void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group)
     group->called_at = sim->now;
 }
 
-/* Runs three of the shortest election timeouts after a leader's commit began to stall, and with QuePaxa the time of four wins
- * later. If nothing else is wrong, another replica must lead by then, and more slots must be applied. */
+wire_time sim_check_time_to_resume(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    wire_time awake = lacks_calls(sim, group) ? 0 : sim->now - group->woken_at;
+    return sim_check_stalled_max(sim) - awake;
+}
+
+/* If nothing else is wrong, another replica must lead, and more slots must be applied. */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
@@ -88,8 +112,6 @@ void sim_check_resumed(struct sim *sim, const struct sim_node *node)
         return; /* the disk is well again, or too many lost theirs */
     if (!others_could_elect(sim, node))
         return;
-    if (lacks_calls(sim, group) || sim->now - group->woken_at < 3 * sim->weather.timing.silence_min)
-        return; /* it has rested since the stall began */
     if (sim_node_leads(node) || !sim_check_has_leader(sim, group))
         sim_fail(sim, "node %d: its disk stalls, and nobody else leads in time", node->index);
     if (group->agreement.applied <= node->applied_then)

@@ -176,19 +176,6 @@ static void lose_disk(struct sim *sim)
     crash(sim);
 }
 
-/* QuePaxa decides slots without a leader, until a replica has won four in a row, with three round trips each. */
-static wire_time wins_max(const struct sim *sim)
-{
-    return sim->quepaxa ? 2 * (sim->weather.distance + sim->weather.delay_max) * 4 * 3 : 0;
-}
-
-/* So long after a leader died there must be another one, if nothing else is wrong: followers bear a silence of
- * silence_max at most, and a first campaign may come to nothing. Of Raft it may split the votes, and takes its time. */
-static wire_time leaderless_max(const struct sim *sim)
-{
-    return sim->weather.timing.silence_max + (sim->raft ? 5 : 1) * sim->weather.timing.ask + wins_max(sim);
-}
-
 static void crash_leader(struct sim *sim)
 {
     struct sim_node *node = some_leader(sim);
@@ -199,7 +186,7 @@ static void crash_leader(struct sim *sim)
     bool counts = sim->weather.deaths_only && others_live && sim_node_leads(node) && group->replica_count > 1;
     sim_fault_crash(sim, node, "crashes");
     if (counts)
-        schedule_fault(sim, leaderless_max(sim), FAULT_REPLACED, node->index);
+        schedule_fault(sim, sim_check_leaderless_max(sim), FAULT_REPLACED, node->index);
 }
 
 static void crash_group(struct sim *sim)
@@ -332,7 +319,17 @@ void sim_fault_stalls(struct sim *sim, struct sim_node *node)
     sim_check_note_stall(sim, node);
     if (sim->weather.stalls_only && !sim->chain && sim->groups[node->group_index].replica_count > 1 &&
         sim_node_leads(node))
-        schedule_fault(sim, 3 * sim->weather.timing.silence_min + wins_max(sim), FAULT_RESUMED, node->index);
+        schedule_fault(sim, sim_check_stalled_max(sim), FAULT_RESUMED, node->index);
+}
+
+/* If the group has rested, the check waits until its time is up, unless the stall ends first. */
+static void check_resumed(struct sim *sim, const struct sim_node *node)
+{
+    wire_time left = sim_check_time_to_resume(sim, &sim->groups[node->group_index]);
+    if (left <= 0)
+        sim_check_resumed(sim, node);
+    else if (sim->now + left < node->stalled_until)
+        schedule_fault(sim, left, FAULT_RESUMED, node->index);
 }
 
 static void sync_error(struct sim *sim)
@@ -758,10 +755,10 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         sim_fill_end(sim);
         break;
     case FAULT_RESUMED:
-        sim_check_resumed(sim, &sim->nodes[event->node]);
+        check_resumed(sim, &sim->nodes[event->node]);
         break;
     case FAULT_REPLACED:
-        sim_check_replaced(sim, &sim->nodes[event->node], sim->now - leaderless_max(sim));
+        sim_check_replaced(sim, &sim->nodes[event->node], sim->now - sim_check_leaderless_max(sim));
         break;
     case FAULT_PAUSE:
         pause_node(sim, &sim->nodes[event->node]);

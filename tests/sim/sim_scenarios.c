@@ -211,7 +211,8 @@ static void quiet_but_for_hedging(struct sim *sim)
     w->hunts_leaders = hunts_leaders;
 }
 
-/* Leaders' disks stall, one after the other, under calls that last as long as the faults. */
+/* Leaders' disks stall, one after the other, under calls that last as long as the faults. In some lives they are so rare
+ * that a group rests between two. */
 static void stalls(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
@@ -224,6 +225,10 @@ static void stalls(struct sim *sim)
     w->commit_max = 10 * WIRE_MS;
     sim->workload.calls_min = 250;
     sim->workload.think_max = 120 * WIRE_MS;
+    if (sim_draws(sim, "rests amid stalls", 250)) {
+        sim->workload.calls_min = sim->workload.calls_more = 1;
+        sim->workload.think_max = 20 * WIRE_SECOND;
+    }
 }
 
 /* The operator replaces each machine in turn, under clients that began before. Some call seldom. */
