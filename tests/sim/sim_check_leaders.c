@@ -104,6 +104,20 @@ wire_time sim_check_time_to_resume(const struct sim *sim, const struct sim_clust
     return sim_check_stalled_max(sim) - awake;
 }
 
+/* Returns true if the node was succeeded by a replica whose own disk had stalled shortly before. That replica can win a
+ * split vote, but is still held to be slow, and so hands over again. */
+static bool has_slow_successor(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *other = &sim->nodes[group->first_node + i];
+        if (other->stalled_until != 0 && node->voters_then[i] == 0 &&
+            ballot_less(node->elected, other->elected))
+            return true;
+    }
+    return false;
+}
+
 /* If nothing else is wrong, another replica must lead, and more slots must be applied. */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node)
 {
@@ -112,7 +126,8 @@ void sim_check_resumed(struct sim *sim, const struct sim_node *node)
         return; /* the disk is well again, or too many lost theirs */
     if (!others_could_elect(sim, node))
         return;
-    if (sim_node_leads(node) || !sim_check_has_leader(sim, group))
+    if (sim_node_leads(node) ||
+        !(sim_check_has_leader(sim, group) || has_slow_successor(sim, node)))
         sim_fail(sim, "node %d: its disk stalls, and nobody else leads in time", node->index);
     if (group->agreement.applied <= node->applied_then)
         sim_fail(sim, "node %d: its disk stalls, and nothing is applied in time", node->index);
