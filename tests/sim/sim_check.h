@@ -108,14 +108,14 @@ bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group 
 wire_time sim_check_leaderless_max(const struct sim *sim);
 /* How long a group that clients call may take to replace a leader whose commit stalls. */
 wire_time sim_check_stalled_max(const struct sim *sim);
-/* What is left of that time, counted from the call that woke the group. A resting group has all of it. */
-wire_time sim_check_time_to_resume(const struct sim *sim, const struct sim_cluster_group *group);
 /* A commit of that node begins to stall. */
 void sim_check_note_stall(const struct sim *sim, struct sim_node *node);
 /* A client sends to a replica of the group. */
-void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group);
-/* Long after a commit of that leader began to stall: is its group served again? */
-void sim_check_resumed(struct sim *sim, const struct sim_node *node);
+void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group,
+                         const struct wire_message *message);
+/* Long after a commit of that leader began to stall: is its group served again? If the group has rested, its time
+ * counts from the call that woke it. Returns how much of that time is left; 0: the check is done. */
+wire_time sim_check_resumed(struct sim *sim, const struct sim_node *node);
 /* Long after that leader died, then: does another one lead? */
 void sim_check_replaced(struct sim *sim, const struct sim_node *node, wire_time died);
 /* A tool is told what became of its order, which has a tag of sim_check_order_tag. */

@@ -91,17 +91,14 @@ static bool lacks_calls(const struct sim *sim, const struct sim_cluster_group *g
     return group->called_at == 0 || sim->now - group->called_at > 3 * WIRE_SECOND;
 }
 
-void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group)
+void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group,
+                         const struct wire_message *message)
 {
+    if (message->type != WIRE_MESSAGE_REQUEST || message->request.kind >= WIRE_CALL_LEADER)
+        return; /* a question about the leader or the topology wakes no group */
     if (lacks_calls(sim, group))
         group->woken_at = sim->now;
     group->called_at = sim->now;
-}
-
-wire_time sim_check_time_to_resume(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    wire_time awake = lacks_calls(sim, group) ? 0 : sim->now - group->woken_at;
-    return sim_check_stalled_max(sim) - awake;
 }
 
 /* Returns true if the node was succeeded by a replica whose own disk had stalled shortly before. That replica can win a
@@ -119,7 +116,7 @@ static bool has_slow_successor(const struct sim *sim, const struct sim_node *nod
 }
 
 /* If nothing else is wrong, another replica must lead, and more slots must be applied. */
-void sim_check_resumed(struct sim *sim, const struct sim_node *node)
+static void check_successor(struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     if (!node->committing || sim->now >= sim->faults_end || group->doomed)
@@ -132,6 +129,16 @@ void sim_check_resumed(struct sim *sim, const struct sim_node *node)
     if (group->agreement.applied <= node->applied_then)
         sim_fail(sim, "node %d: its disk stalls, and nothing is applied in time", node->index);
     sim->happenings->stalled_leaders_replaced++;
+}
+
+wire_time sim_check_resumed(struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    wire_time awake = lacks_calls(sim, group) ? 0 : sim->now - group->woken_at;
+    if (awake < sim_check_stalled_max(sim))
+        return sim_check_stalled_max(sim) - awake;
+    check_successor(sim, node);
+    return 0;
 }
 
 /* A dead leader must have a successor, unless another replica of its group has died since. */

@@ -313,23 +313,20 @@ static void stall_leader(struct sim *sim)
              (double)node->stalled_until / WIRE_SECOND);
 }
 
+/* After the end of the stall, the check would mistake another commit for the stalled one. */
+static void schedule_resumed(struct sim *sim, const struct sim_node *node, wire_time after)
+{
+    if (after > 0 && sim->now + after < node->stalled_until)
+        schedule_fault(sim, after, FAULT_RESUMED, node->index);
+}
+
 void sim_fault_stalls(struct sim *sim, struct sim_node *node)
 {
     sim->happenings->stalled_commits++;
     sim_check_note_stall(sim, node);
     if (sim->weather.stalls_only && !sim->chain && sim->groups[node->group_index].replica_count > 1 &&
         sim_node_leads(node))
-        schedule_fault(sim, sim_check_stalled_max(sim), FAULT_RESUMED, node->index);
-}
-
-/* If the group has rested, the check waits until its time is up, unless the stall ends first. */
-static void check_resumed(struct sim *sim, const struct sim_node *node)
-{
-    wire_time left = sim_check_time_to_resume(sim, &sim->groups[node->group_index]);
-    if (left <= 0)
-        sim_check_resumed(sim, node);
-    else if (sim->now + left < node->stalled_until)
-        schedule_fault(sim, left, FAULT_RESUMED, node->index);
+        schedule_resumed(sim, node, sim_check_stalled_max(sim));
 }
 
 static void sync_error(struct sim *sim)
@@ -755,7 +752,7 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         sim_fill_end(sim);
         break;
     case FAULT_RESUMED:
-        check_resumed(sim, &sim->nodes[event->node]);
+        schedule_resumed(sim, &sim->nodes[event->node], sim_check_resumed(sim, &sim->nodes[event->node]));
         break;
     case FAULT_REPLACED:
         sim_check_replaced(sim, &sim->nodes[event->node], sim->now - sim_check_leaderless_max(sim));
