@@ -186,18 +186,18 @@ class DebianMachines(Machines):
                     os.kill(pid, signal.SIGKILL)
             holder.communicate()
 
-    def execute(self, letter, command):
+    def execute(self, letter, command, timeout_s=TOOL_TIMEOUT_S):
         """Runs a shell command as root at a machine's console."""
         init, = children(self._inits[letter].pid)
         return execute(["nsenter", f"--target={init}", "--mount", "--net", "--pid", "--uts", "--ipc", "--", "env", "-i",
                         "HOME=/root", "PATH=/usr/sbin:/usr/bin", "sh", "-c", f"cd; {command}"], joined=True,
-                       timeout=TOOL_TIMEOUT_S)
+                       timeout=timeout_s)
 
     def shell(self, letter, command):
         return self.execute(letter, command).succeeded()
 
-    def operate(self, script):
-        return self.execute(OPERATOR, f"bash -exc {shlex.quote(script)}")
+    def operate(self, script, timeout_s):
+        return self.execute(OPERATOR, f"bash -exc {shlex.quote(script)}", timeout_s)
 
     def run(self, command, *words, status=EXIT_OK):
         return self.execute(OPERATOR, f"madkv-cluster {command} cluster.hosts {' '.join(words)}").ended_with(status)

@@ -118,9 +118,9 @@ class Machines(contextlib.ExitStack):
         return execute([*self.command, command, self.file, *words], joined=True,
                        timeout=TOOL_TIMEOUT_S, env={"MADKV_KEY_FILE": ""}).ended_with(status)
 
-    def operate(self, script):
+    def operate(self, script, timeout_s):
         """Runs a script for bash beside the file, up to its first failure."""
-        return execute(["bash", "-exc", script], joined=True, timeout=TOOL_TIMEOUT_S, cwd=self.place.directory)
+        return execute(["bash", "-exc", script], joined=True, timeout=timeout_s, cwd=self.place.directory)
 
     def apply(self, *layout):
         """One edit and one `apply`, after which a second one has nothing to do."""

@@ -25,6 +25,7 @@ CAUSES = {
     "bad_list": "ssh 10.0.0.2 'echo nonsense >/etc/madkv/keys/clients'",
     "was_diverged": f"ssh 10.0.0.2 'mkdir {DATA}/s0.1/diverged'",
 }
+LONG_LINE = re.compile(r"^.*(?:madkv-cluster|apt-get) ", re.M)   # each may take as long as one tool
 SALVAGE = "Salvaging a cluster"   # it ends with a stopped cluster, so the test of the restore follows it
 LOSE_A_KEY = "madkv-client put billing/1 due; madkv-admin backup last-night; madkv-client delete billing/1"
 
@@ -44,7 +45,8 @@ class Reader:
         hosts = list(self.machines.net.hosts.values())
         commands = re.sub(r"10\.0\.0\.([1-9])", lambda found: hosts[int(found[1]) - 1], commands)
         commands = commands.replace("apply cluster.hosts", "apply cluster.hosts --yes")
-        done = self.machines.operate(self.exports + commands)
+        long_lines = len(LONG_LINE.findall(commands))
+        done = self.machines.operate(self.exports + commands, TOOL_TIMEOUT_S * max(1, long_lines))
         self.exports += "".join(re.findall(r"^export .*\n", commands, re.M))
         return done.succeeded()
 
