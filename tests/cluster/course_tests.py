@@ -357,12 +357,14 @@ exec {ninja} -n -v "$@" >{place.path("commands")}
 def test_module_alone_lists_its_recipes(_place):
     """As the course's own template does; nothing is started."""
     for module, recipe in (("p1", "testcase num server"), ("p2", "server id manager api_port backer_path"),
-                           ("p3", "demo1"), ("cluster", "plan file form"), ("utils", "ycsb")):
+                           ("p3", "demo1"), ("cluster", "log file ..."), ("utils", "ycsb")):
         listed = recipes.run(module).succeeded()
-        require(re.search(rf"^ +{recipe}\b", listed, re.M), f"{module}: {listed}")
+        require(f"\n    {recipe}" in listed, f"{module}: {listed}")
         names = r"^    ([a-z][\w-]*)"
         whole = recipes.run("--list", module).succeeded()
         require(re.findall(names, listed, re.M) == re.findall(names, whole, re.M), f"{module} lacks a recipe: {listed}")
+        cut = execute(["bash", "-c", '"$0" "$1" | head -1', recipes.just(), module], cwd=local.ROOT)
+        require(not cut.stderr, f"{module}, into a pipe that closes early: {cut.stderr}")
 
 
 def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):
