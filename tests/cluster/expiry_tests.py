@@ -29,12 +29,12 @@ def put_for(cluster: local.Cluster, key: str, value: str, life_s: float) -> floa
     return began
 
 
-def wait_gone(client: local.Client, key: str, began: float) -> None:
-    """Polls until the key is gone, which must not be before its time."""
+def wait_gone(client: local.Client, key: str, began: float, least_s: float = LIFE_S) -> None:
+    """Polls until the key is gone, which must take at least `least_s`."""
     wait_until(f"rid of {key}", lambda: client.call(f"GET {key}") == [f"GET {key} null"], LATE_S)
     took_s = time.monotonic() - began
-    say(f"{key} was gone {took_s:.2f} s after it was put for {LIFE_S:g} s")
-    require(took_s >= LIFE_S, f"{key} was gone after {took_s:.3f} s")
+    say(f"{key} was gone {took_s:.2f} s after it was put, and had to last {least_s:g} s")
+    require(took_s >= least_s, f"{key} was gone after {took_s:.3f} s")
 
 
 def expiring(cluster: local.Cluster) -> list[int]:
@@ -86,14 +86,6 @@ def test_ttl_through_a_failover(place: Place, protocol: str) -> None:
         cluster.wait_healthy()
 
 
-def require_paused(cluster: local.Cluster, key: str, began: float) -> None:
-    """Waits until a key with a TTL of LONG_S is gone, which the outage must have delayed."""
-    client = cluster.client()
-    wait_until(f"rid of {key}", lambda: client.call(f"GET {key}") == [f"GET {key} null"], LATE_S)
-    took_s = time.monotonic() - began
-    require(took_s >= LONG_S + OUTAGE_S - COUNTED_S, f"{key} was gone after {took_s:.3f} s")
-
-
 @pytest.mark.parametrize("protocol", ["multipaxos", "quepaxa"])
 def test_ttl_pauses_while_no_replica_leads(place: Place, protocol: str) -> None:
     with place.cluster(managers=1, protocol=protocol) as cluster:
@@ -102,7 +94,7 @@ def test_ttl_pauses_while_no_replica_leads(place: Place, protocol: str) -> None:
         kill(cluster, *victims)
         hold(OUTAGE_S)
         come_back(cluster, *victims)
-        require_paused(cluster, "k", began)
+        wait_gone(cluster.client(), "k", began, LONG_S + OUTAGE_S - COUNTED_S)
 
 
 def test_ttl_pauses_while_no_majority_can_store(place: Place) -> None:
@@ -119,7 +111,7 @@ def test_ttl_pauses_while_no_majority_can_store(place: Place) -> None:
         hold(OUTAGE_S)
         for name in full:
             disks.tell(name)
-        require_paused(cluster, "k", began)
+        wait_gone(cluster.client(), "k", began, LONG_S + OUTAGE_S - COUNTED_S)
 
 
 def sees_end_before_tick(cluster: local.Cluster, client: local.Client, call: str, gone: list[str]) -> bool:
