@@ -106,7 +106,7 @@ void sim_check_durable(struct sim *sim, struct sim_node *node);
 bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
 /* How long a group may take to replace a dead leader, if nothing else is wrong. */
 wire_time sim_check_leaderless_max(const struct sim *sim);
-/* How long a group that clients call may take to replace a leader whose commit stalls. */
+/* A busy group must replace its leader within this time after the leader's commit stalls. */
 wire_time sim_check_stalled_max(const struct sim *sim);
 /* A commit of that node begins to stall. */
 void sim_check_note_stall(const struct sim *sim, struct sim_node *node);

@@ -101,8 +101,8 @@ void sim_check_note_call(const struct sim *sim, struct sim_cluster_group *group,
     group->called_at = sim->now;
 }
 
-/* Returns true if the node was succeeded by a replica whose own disk had stalled shortly before. That replica can win a
- * split vote, but is still held to be slow, and so hands over again. */
+/* Returns true if a replica with a recent stall of its own has won an election after the node. Such a replica can win a
+ * split vote, but still judges itself slow, and so hands over again. */
 static bool has_slow_successor(const struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
